@@ -25,6 +25,11 @@ const SILENT_SOCKET_MS = 3_000
 const ADMISSION_TIMEOUT_MS = 6_000
 /** The minimum time between token renewals. It also applies to retries of a failed renewal. */
 const MIN_RENEWAL_INTERVAL_MS = 5_000
+/**
+ * After this many failures, a server must respond to an HTTP ping before it gets another socket. Firefox delays a new
+ * socket longer after each failed one, up to a minute, but it does not delay HTTP requests.
+ */
+const MAX_FAILED_SOCKETS = 3
 
 /** The close code of a connection that failed or closed without a closing handshake. */
 export const ABNORMAL = 1006
@@ -52,7 +57,8 @@ export class Link {
   /** True once the link has been the current socket during a tick. If it drops sooner, the client backs off. */
   isStable = false
   readonly #servers: Servers
-  readonly #socket: WebSocket | undefined
+  readonly #closed = new AbortController()
+  #socket: WebSocket | undefined
   #listener: LinkListener | undefined
   #hasToken = false
   #isConfirmed = false
@@ -80,28 +86,9 @@ export class Link {
     this.#nearest = this.#nearestRegions()
     const query =
       (this.#nearest && `&nearest=${this.#nearest}`) + (unreachable ? `&unreachable=${unreachable}` : '')
-    const socket = (this.#socket = createSocket(server.url.replace(/^http/, 'ws') + path + query))
-    if (!socket) {
-      this.#after(0, () => this.#fail(LOCAL_FAILURE))
-      return
-    }
-    this.#after(CHECK_AFTER_MS + 2 * (server.latencyMs ?? 0), () => void this.#checkServer())
-    socket.addEventListener('open', () => {
-      this.#sendToken().then(
-        () => this.#listener?.opened(this),
-        () => this.#fail(LOCAL_FAILURE),
-      )
-    })
-    socket.addEventListener('message', ({ data }) => {
-      this.inbox.push(data)
-      this.#listener?.message(this, data)
-    })
-    // Node 20 fires no `close` event if the connection is refused.
-    socket.addEventListener('error', () => this.#isConfirmed || this.#fail(ABNORMAL))
-    // The server also closes with 4401 if the game's token function is slow, which does not mean that the token is bad.
-    socket.addEventListener('close', ({ code }) =>
-      this.#fail(code === UNAUTHORIZED && !this.#hasToken ? LOCAL_FAILURE : code),
-    )
+    const url = server.url.replace(/^http/, 'ws') + path + query
+    if ((server.failedSockets ?? 0) < MAX_FAILED_SOCKETS) this.#connect(url)
+    else void this.#connectIfUp(url)
   }
 
   /** True while a server that is up has not admitted this link yet, because it is waiting for the store. */
@@ -121,6 +108,7 @@ export class Link {
     this.#idleTicks = 0
     this.#unacknowledgedTicks = undefined
     this.#isConfirmed = true
+    this.server.failedSockets = 0
   }
 
   /** Call this twice per second while the link is the current socket. */
@@ -153,8 +141,40 @@ export class Link {
   close(): void {
     this.#listener = undefined
     clearTimeout(this.#timer)
+    this.#closed.abort()
     this.moves.close()
     this.#socket?.close()
+  }
+
+  async #connectIfUp(url: string): Promise<void> {
+    const isUp = await respondsToPing(this.server, this.#closed.signal, ATTEMPT_TIMEOUT_MS)
+    if (!isUp) this.#fail(ABNORMAL)
+    else if (this.#listener) this.#connect(url)
+  }
+
+  #connect(url: string): void {
+    const socket = (this.#socket = createSocket(url))
+    if (!socket) {
+      this.#after(0, () => this.#fail(LOCAL_FAILURE))
+      return
+    }
+    this.#after(CHECK_AFTER_MS + 2 * (this.server.latencyMs ?? 0), () => void this.#checkServer())
+    socket.addEventListener('open', () => {
+      this.#sendToken().then(
+        () => this.#listener?.opened(this),
+        () => this.#fail(LOCAL_FAILURE),
+      )
+    })
+    socket.addEventListener('message', ({ data }) => {
+      this.inbox.push(data)
+      this.#listener?.message(this, data)
+    })
+    // Node 20 fires no `close` event if the connection is refused.
+    socket.addEventListener('error', () => this.#isConfirmed || this.#fail(ABNORMAL))
+    // The server also closes with 4401 if the game's token function is slow, which does not mean that the token is bad.
+    socket.addEventListener('close', ({ code }) =>
+      this.#fail(code === UNAUTHORIZED && !this.#hasToken ? LOCAL_FAILURE : code),
+    )
   }
 
   #isPingDue(awaitsMatchUpdates: boolean): boolean {
@@ -177,6 +197,8 @@ export class Link {
   #fail(code: number): void {
     const listener = this.#listener
     if (!listener) return
+    if (code === ABNORMAL && !this.#isConfirmed)
+      this.server.failedSockets = (this.server.failedSockets ?? 0) + 1
     this.close()
     listener.closed(this, code)
   }

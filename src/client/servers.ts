@@ -39,6 +39,8 @@ export interface Server {
   confirmedAtMs?: number | undefined
   /** When the server last failed, or undefined if it is healthy. Failed servers are tried last. */
   failedAtMs?: number | undefined
+  /** How many connection attempts have failed since the server last responded on a socket or to a ping. */
+  failedSockets?: number
 }
 
 interface RegionsResponse {
@@ -123,7 +125,10 @@ export function respondsToPing(
   timeoutMs = Math.ceil(silenceMs(server)),
 ): Promise<boolean> {
   return fetchJson(server.url + REGIONS_PATH, { signal }, timeoutMs).then(
-    () => true,
+    () => {
+      server.failedSockets = 0
+      return true
+    },
     () => false,
   )
 }

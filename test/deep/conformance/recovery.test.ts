@@ -102,10 +102,11 @@ scenario(
     const elapsedMs = performance.now() - killedAtMs
     const probes = requestsTo(network, '/regions', killedAtMs).length
     const attempts = network.sockets(killedAtMs).length + requestsTo(network, '/moves').length
-    // Each slow attempt has a probe of its own.
-    expect(probes).toBeLessThanOrEqual(elapsedMs / MIN_PROBE_INTERVAL_MS + attempts)
     // The move's first attempt, the socket after the probe, and the resend are free.
-    expect(attempts).toBeLessThanOrEqual(retryBudget(elapsedMs) + 3)
+    const maxAttempts = retryBudget(elapsedMs) + 3
+    expect(attempts).toBeLessThanOrEqual(maxAttempts)
+    // An attempt can have a probe of its own, or send one instead of opening a socket.
+    expect(probes).toBeLessThanOrEqual(elapsedMs / MIN_PROBE_INTERVAL_MS + maxAttempts)
     await expectOneMove(player)
     return measurement
   },

@@ -91,7 +91,8 @@ describe('after a restart', () => {
       stopServers()
       const move = sendMove()
       await game.pass(seconds * 1_000)
-      expect(game.sent('regions').length).toBeLessThanOrEqual(seconds)
+      const budget = 10 + seconds / 5
+      expect(game.sent('regions').length + FakeSocket.all.length).toBeLessThanOrEqual(seconds + budget)
 
       game.downHosts = []
       await game.pass(1_400)
@@ -116,12 +117,26 @@ describe('after a restart', () => {
   })
 
   it.each([{ status: 'lobby' }, { join_token: 'token' }])(
-    '[MATCH-282] a match with %j sends no probes',
+    '[MATCH-282] a match with %j sends no probes beyond the budget',
     async (fields) => {
       await start(REGIONS, fields)
       stopServers()
-      await game.pass(5_000)
-      expect(game.sent('regions')).toEqual([])
+      await game.pass(30_000)
+      expect(game.sent('regions').length + FakeSocket.all.length).toBeLessThanOrEqual(10 + 31 / 5)
+    },
+  )
+
+  it.each(['running', 'lobby'])(
+    '[CLIENT-1300] a stopped server has had only three sockets from a %s match',
+    async (status) => {
+      await start(['eu'], { status })
+      stopServers()
+      await game.pass(135_000)
+      expect(FakeSocket.all).toHaveLength(1 + 3)
+
+      game.downHosts = []
+      await game.pass(15_000)
+      expect(game.socket).toBe(FakeSocket.all[4])
     },
   )
 })
