@@ -41,13 +41,14 @@ function showOpponent(match: Match<typeof rules>, me: string) {
   element('opponent').textContent = match.away.some((userId) => userId !== me) ? 'Away' : opponentName(match)
 }
 
+/** Reaching the deadline is not final: just after a reconnect, the server can give back the time of an outage. */
 function showCountdown(match: Match<typeof rules>) {
   // Match time stands still during an outage, and does not depend on this device's clock.
   const nowMs = match.nowMs()
   if (!match.state || nowMs === undefined) return
 
-  const seconds = Math.max(0, Math.ceil((match.state.deadlineMs - nowMs) / 1000))
-  element('timer').textContent = String(seconds)
+  const seconds = Math.ceil((match.state.deadlineMs - nowMs) / 1000)
+  element('timer').textContent = seconds > 0 ? String(seconds) : '…'
   element('timer').classList.toggle('urgent', seconds <= 10)
 }
 
