@@ -51,6 +51,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['active-list', './active-list.ts'],
   ['ranking', './ranking/main.ts'],
   ['transfer', './transfer.ts'],
+  ['firefox', './firefox.ts'],
 ])
 
 export const HELP = `npm run bench -- [options]
