@@ -44,7 +44,7 @@ async function loadCommand(name: string): Promise<RunCommand | undefined> {
   return Object.hasOwn(COMMANDS, name) ? COMMANDS[name]?.() : undefined
 }
 
-const HELP = `Gamemesh places players' game sessions in the best region, and keeps them when it fails.
+const HELP = `Gamemesh places players' game sessions in the best region, and keeps them if that region fails.
 
 Usage: gamemesh <command> [flags]
 

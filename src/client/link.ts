@@ -30,6 +30,8 @@ const MIN_RENEWAL_INTERVAL_MS = 5_000
  * socket longer after each failed one, up to a minute, but it does not delay HTTP requests.
  */
 const MAX_FAILED_SOCKETS = 3
+/** A proxy may block only the pings, so one in this many attempts opens a socket anyway. */
+const FORCED_SOCKET_INTERVAL = 20
 
 /** The close code of a connection that failed or closed without a closing handshake. */
 export const ABNORMAL = 1006
@@ -87,7 +89,8 @@ export class Link {
     const query =
       (this.#nearest && `&nearest=${this.#nearest}`) + (unreachable ? `&unreachable=${unreachable}` : '')
     const url = server.url.replace(/^http/, 'ws') + path + query
-    if ((server.failedSockets ?? 0) < MAX_FAILED_SOCKETS) this.#connect(url)
+    const { failedSockets = 0 } = server
+    if (failedSockets < MAX_FAILED_SOCKETS || failedSockets % FORCED_SOCKET_INTERVAL === 0) this.#connect(url)
     else void this.#connectIfUp(url)
   }
 

@@ -386,7 +386,7 @@ function sendToFirstResponder<T>(
       void waitForStall(server, signal, mayHedge).then((isStalled) => {
         if (!isStalled) return
         markFailed(server)
-        void tryNext(() => budget.trySpendOnOptional())
+        tryNext(() => budget.trySpendOnOptional()).catch(reject)
       })
       try {
         const response = sendOnSocket?.(server) ?? fetchJson(server.url + path, { ...init, signal })
@@ -405,7 +405,7 @@ function sendToFirstResponder<T>(
         if (error.status !== 429 && !mustWait) markFailed(server)
         failure = errorToReport(failure, error)
         inFlight -= 1
-        void tryNext(() => isWrongAddress || (!mustWait && budget.trySpend()))
+        tryNext(() => isWrongAddress || (!mustWait && budget.trySpend())).catch(reject)
       } finally {
         isWaiting = false
       }

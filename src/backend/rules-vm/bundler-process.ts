@@ -7,7 +7,7 @@ import { type Plugin, rolldown, type RolldownLog } from 'rolldown'
 import { errorMessage } from '../../base/errors.ts'
 import { type BundlerOutput, EXPORTS_NAME, type RulesBundle, rulesDigest } from './bundle.ts'
 
-/** Vite's suffix for importing a file as a string. The starter has types for it. */
+/** Vite's suffix for importing a file as a string. */
 const RAW_SUFFIX = /\?raw$/
 
 const path = process.argv[2] ?? ''

@@ -127,16 +127,16 @@ describe('after a restart', () => {
   )
 
   it.each(['running', 'lobby'])(
-    '[CLIENT-1300] a stopped server has had only three sockets from a %s match',
+    '[CLIENT-1300] a stopped server gets three sockets, and then one per 20 attempts, from a %s match',
     async (status) => {
       await start(['eu'], { status })
       stopServers()
       await game.pass(135_000)
-      expect(FakeSocket.all).toHaveLength(1 + 3)
+      expect(FakeSocket.all).toHaveLength(1 + 3 + 1)
 
       game.downHosts = []
       await game.pass(15_000)
-      expect(game.socket).toBe(FakeSocket.all[4])
+      expect(game.socket).toBe(FakeSocket.all[5])
     },
   )
 })
