@@ -60,7 +60,9 @@ export async function openAccess(
       playerTokens: await openPlayerTokens(playerKey, config, client, runtime, log),
       ...(config.allowsGuests && { guestTokens: await openGuestTokens(playerKey, config, runtime) }),
     }
-  log.warn('authentication is off: anyone who can reach this server can start and end sessions', {
+  // Authentication is on or off for the whole cluster, so one warning is enough.
+  const level = config.role === 'main' ? 'warn' : 'info'
+  log[level]('authentication is off: anyone who can reach this server can start and end sessions', {
     remedy: 'set PLAYER_KEY before you expose this server; see docs/operate/keys-and-tokens.md',
   })
   return { credentials, tokens, secret, isLocked: () => secret.isProtected }

@@ -80,7 +80,7 @@ describe('without a .env file', () => {
     expect(await (await fetch(stack.url('main'))).text()).toMatch(/<!doctype html>/i)
   })
 
-  it("[OPS-1040] prints where to go when the cluster is ready, and only Cassandra's warnings and errors", async () => {
+  it('[OPS-1040] prints where to go when the cluster is ready, and otherwise only warnings and errors', async () => {
     const banner = await eventually('main has announced both regions', async () => {
       const log = await stack.run('docker-compose logs --no-color main')
       return /is ready\n.*\n.*Regions +eu, us\n.*/.exec(log)?.[0]
@@ -89,6 +89,9 @@ describe('without a .env file', () => {
     const cassandraLog = await stack.run('docker-compose logs --no-color cassandra')
     expect(cassandraLog).toContain('WARN')
     expect(cassandraLog).not.toContain('INFO')
+    const serverLog = await stack.run('docker-compose logs --no-color main eu us')
+    expect(serverLog).not.toContain('"level":"info"')
+    expect(serverLog.match(/authentication is off/g)).toHaveLength(1)
   })
 
   it("[OPS-20] limits each container's memory, and Node fits its heap within the limit", async () => {
@@ -155,6 +158,8 @@ describe('without a .env file', () => {
     const commandLine = await stack.run('docker-compose exec -T us cat /proc/1/cmdline')
     expect(commandLine.split('\0')).toEqual(['node', '/usr/local/bin/gamemesh', 'serve', ''])
     try {
+      await stack.run('LOG_LEVEL=info docker-compose up -d --no-deps us')
+      await eventually('us is ready', async () => (await fetch(`${stack.url('us')}/ready`)).ok)
       await stack.run('docker-compose stop us')
       expect((await stack.containers())['us']?.State).toMatchObject({ Status: 'exited', ExitCode: 0 })
       expect(await stack.run('docker-compose logs --no-color --tail 1 us')).toContain('"stopped"')

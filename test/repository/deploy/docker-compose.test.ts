@@ -225,6 +225,11 @@ describe('the Compose stack', () => {
     }
   })
 
+  it('[OPS-1040] logs only warnings and errors, unless the servers are public', () => {
+    for (const { logLevel } of serverConfigs({})) expect(logLevel).toBe('warn')
+    for (const { logLevel } of serverConfigs(PUBLIC, readPublicServices)) expect(logLevel).toBe('info')
+  })
+
   it('[MATCH-21] gives every server the example queues, or those in MATCH_QUEUES', () => {
     expect(queueNames(readServices())).toEqual(['duel', 'cards'])
     expect(queuePaths(readServices({ MATCH_QUEUES: './mine' }))).toEqual(['./mine', './mine', './mine'])
