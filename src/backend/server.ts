@@ -62,10 +62,14 @@ export interface Server {
 /** A stalled client is disconnected after the request timeout plus this margin. */
 const STALLED_CLIENT_MS = 10_000
 
-/** Opens the store and builds the Express app. On failure, it closes everything that it has opened. */
+/**
+ * Opens the store and builds the Express app. If Cassandra is down, it waits until Cassandra is up or `signal` aborts.
+ * On failure, it closes everything that it has opened.
+ */
 export async function createServer<Game = unknown>(
   config: ServerConfig,
   options: ServerOptions<Game> = {},
+  signal: AbortSignal = new AbortController().signal,
 ): Promise<Server> {
   const { role, region, instance, host, requestTimeoutMs, shutdownTimeoutMs } = config
   const { logger: log, flush } = createLog(config.logLevel, { role, region, instance })
@@ -86,7 +90,7 @@ export async function createServer<Game = unknown>(
   }
 
   try {
-    const state = { port: () => http?.port ?? config.port, isStopping: () => closing !== undefined }
+    const state = { port: () => http?.port ?? config.port, isStopping: () => closing !== undefined, signal }
     const composedServer = composeServer(await openServices(config, options, { ...state, log, lifecycle }))
     const { sessions, loadShedder } = composedServer.appDeps
     const app = createApp(composedServer.appDeps)

@@ -18,9 +18,11 @@ export async function runServer(
 ): Promise<void> {
   const stop = listenForStopSignal()
   try {
-    const creating = createServer(config, options)
+    const startup = new AbortController()
+    const creating = createServer(config, options, startup.signal)
     const server = await Promise.race([creating, stop.signal.then(() => undefined)])
     if (!server) {
+      startup.abort()
       // Do not delay shutdown for a store that is still connecting. Close it in the background if it connects later.
       creating.then((late) => late.close()).catch(() => {})
       return

@@ -110,10 +110,16 @@ export class ProcessCluster extends Cluster<ServerProcess> {
 
   /** To restart a server, pass its `env`. */
   async addServer(settings: Settings = {}): Promise<ServerProcess> {
+    const server = await this.spawnServer(settings)
+    await server.waitUntilReady()
+    return server
+  }
+
+  /** Does not wait until the server is ready. */
+  async spawnServer(settings: Settings = {}): Promise<ServerProcess> {
     const env = { PORT: String(await freePorts(1)), ...this.environment(settings) }
     const server = new ServerProcess({ name: env.PORT, folder: this.folder, args: this.#args, env })
     this.cleanup.defer(() => server.kill())
-    await server.waitUntilReady()
     return server
   }
 }

@@ -29,7 +29,7 @@ interface CommonConfig extends Readonly<ReturnType<typeof commonConfig>> {
 
 export interface CassandraConfig extends Omit<
   CassandraOptions,
-  'sessionSettings' | 'password' | 'connectTimeoutMs'
+  'sessionSettings' | 'password' | 'connectTimeoutMs' | 'waitUntil'
 > {
   readonly kind: 'cassandra'
 }

@@ -36,13 +36,15 @@ interface ServerState {
   /** Returns the bound port, or the configured port if the server is not listening yet. */
   readonly port: () => number
   readonly isStopping: () => boolean
+  /** If set, startup waits for Cassandra until this signal aborts. */
+  readonly signal?: AbortSignal
 }
 
 /** Opens the tracer, the store and the HTTP client. `lifecycle` closes them in reverse order. */
 export async function openServices(
   config: ServerConfig,
   { beforeStart, beforeTicket, onSessionEvent, onMatchEvent, onTask }: Hooks,
-  { log, lifecycle, port, isStopping }: ServerState,
+  { log, lifecycle, port, isStopping, signal }: ServerState,
 ): Promise<ComposeDeps> {
   const tracer = await openTracer(config, lifecycle, log)
   const runtime = systemRuntime({ log, onClockJump: (jumpMs) => logClockJump(jumpMs, log) })
@@ -56,7 +58,7 @@ export async function openServices(
     },
     recordSkipped: (record) => reportDiscard('record', { record }),
   }
-  const store = await openStore(config, runtime, storeEvents, log)
+  const store = await openStore(config, runtime, storeEvents, log, { waitUntil: signal })
   lifecycle.opened('session store', () => store.close())
   await rejectUnfinishedImport(store.clusterValues)
   await markImportAsUsed(store.clusterValues)

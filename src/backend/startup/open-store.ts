@@ -2,6 +2,7 @@ import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { StoreEvents } from '../sessions/ports.ts'
 import { cassandraOptions, type ServerConfig } from '../config/server-config.ts'
+import type { CassandraOptions } from '../storage/cassandra/options.ts'
 import type { OpenedStore } from '../storage/opened-store.ts'
 
 /** Opens the configured store, importing only that store's driver. */
@@ -10,7 +11,7 @@ export async function openStore(
   runtime: Runtime,
   events: StoreEvents,
   log: Logger,
-  { skipSchemaUpgrade = false } = {},
+  overrides: Pick<CassandraOptions, 'skipSchemaUpgrade' | 'waitUntil'> = {},
 ): Promise<OpenedStore> {
   const { storage, sessionSettings } = config
   if (storage.kind === 'embedded') {
@@ -18,6 +19,6 @@ export async function openStore(
     return openEmbeddedSessionStore({ dataDir: storage.dataDir, sessionSettings }, runtime, events, log)
   }
   const { openCassandraSessionStore } = await import('../storage/cassandra/open-session-store.ts')
-  const options = { ...cassandraOptions(storage, config), skipSchemaUpgrade }
+  const options = { ...cassandraOptions(storage, config), ...overrides }
   return openCassandraSessionStore(options, runtime, events, log)
 }

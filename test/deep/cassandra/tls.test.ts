@@ -5,7 +5,6 @@ import { createServer, type Server } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { TlsOptions } from '../../../src/backend/storage/cassandra/options.ts'
-import { eventually } from '../../support/eventually.ts'
 import {
   inTime,
   TIMEOUT_MS,
@@ -60,12 +59,11 @@ describe('TLS to Cassandra', () => {
     await store.close()
   })
 
-  /** Retries, because on a busy machine the timeout can come before the first handshake has failed. */
+  /** Opens the store as a server does, which would wait forever if it took the error for an outage. */
   const expectRejection = (tls: TlsOptions, message: RegExp) =>
-    eventually('the error has a reason', async () => {
-      await expect(keyspace.open({ contactPoints, tls, connectTimeoutMs: 500 })).rejects.toThrow(message)
-      return true
-    })
+    expect(keyspace.open({ contactPoints, tls, waitUntil: new AbortController().signal })).rejects.toThrow(
+      message,
+    )
 
   it('[CAS-6] rejects a certificate from another CA, and reports the reason', async () => {
     for (const tls of [{ caFile: file('other-ca.pem') }, {}])

@@ -39,6 +39,8 @@ export interface CassandraOptions {
   readonly timeoutMs?: number
   /** How long to wait for Cassandra at startup. */
   readonly connectTimeoutMs?: number
+  /** If set, startup does not time out while Cassandra is down. It keeps waiting until this signal aborts. */
+  readonly waitUntil?: AbortSignal | undefined
   /** The preferred data center. Defaults to the data center of the first contact point that responds. */
   readonly localDataCenter?: string
   /** The replication settings for a new keyspace. An existing keyspace keeps its own settings. */

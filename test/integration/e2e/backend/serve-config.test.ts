@@ -21,8 +21,8 @@ function serve(environment: Record<string, string>, command = 'serve') {
 }
 
 /** A server with valid settings changes V8's flags and handles signals, so it needs its own process. */
-function serveInChild(environment: Record<string, string>, nodeFlags: readonly string[] = []) {
-  return runGamemesh(['serve'], { folder, environment, nodeFlags }).finished
+function serveInChild(environment: Record<string, string>) {
+  return runGamemesh(['serve'], { folder, environment }).finished
 }
 
 describe('gamemesh serve with an invalid configuration', () => {
@@ -94,18 +94,6 @@ describe('gamemesh serve with an invalid configuration', () => {
     } finally {
       rmSync(join(folder, '.env'))
     }
-  })
-
-  it('[CFG-3] reports an unreachable store in one line and exits with status 1', async () => {
-    // The server would otherwise wait ten seconds for Cassandra.
-    const shortenTimers = `const { setTimeout } = globalThis;
-      globalThis.setTimeout = (fire, ms, ...args) => setTimeout(fire, Math.min(ms, 1000), ...args)`
-    const { status, stderr } = await serveInChild(
-      { HOST: '127.0.0.1', PORT: '0', CASSANDRA_HOSTS: '127.0.0.1:1' },
-      [`--import=data:text/javascript,${encodeURIComponent(shortenTimers)}`],
-    )
-    expect(stderr.trim().split('\n')).toEqual([expect.stringMatching(/^gamemesh: .*127\.0\.0\.1:1/)])
-    expect(status).toBe(1)
   })
 })
 

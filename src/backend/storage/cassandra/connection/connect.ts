@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs'
 import cassandra from 'cassandra-driver'
 import { DeadlineExceededError, errorMessage } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger-port.ts'
-import { between } from '../../../../base/rng.ts'
 import { type Deadline, type Runtime, within } from '../../../../base/runtime-port.ts'
 import { hostReasons, innerErrors, describeError } from './driver-errors.ts'
 import { LocalFirstPolicy } from './load-balancing.ts'
+import { createStartupBackoff } from './startup-backoff.ts'
 import {
   type CassandraOptions,
   CassandraStartError,
@@ -16,13 +16,14 @@ import {
 
 const { errors, policies, types } = cassandra
 
-const RETRY_MS = 500
 /** The timeout for each contact point during detection of the local data center. */
 const DATA_CENTER_PROBE_TIMEOUT_MS = 2_000
 const INITIAL_RECONNECT_MS = 250
 const MAX_RECONNECT_MS = 5_000
 const LOGGED_EVENTS = ['log', 'hostDown', 'hostUp'] as const
 const CONNECTIONS = { [types.distance.local]: 2, [types.distance.remote]: 1 }
+/** Matches the codes of a failed handshake or a rejected certificate. */
+const TLS_ERROR_CODE = /^ERR_(SSL|TLS)_|CERT|SIGNATURE/
 
 export interface Connection {
   readonly client: cassandra.Client
@@ -30,35 +31,39 @@ export interface Connection {
 }
 
 /**
- * Connects to Cassandra, retrying until the connect timeout expires. Rejects immediately on a permanent
- * error, such as invalid credentials.
+ * Connects to Cassandra, retrying until `waitUntil` aborts or, without it, until the connect timeout expires. Rejects
+ * immediately on a permanent error, such as invalid credentials.
  */
 export async function connect(options: CassandraOptions, runtime: Runtime, log: Logger): Promise<Connection> {
-  const timeoutMs = options.connectTimeoutMs ?? DEFAULT_CONNECT_TIMEOUT_MS
+  const { waitUntil, connectTimeoutMs: timeoutMs = DEFAULT_CONNECT_TIMEOUT_MS } = options
   const sslOptions = options.tls && tlsOptions(options.tls)
   const deadline = runtime.deadline(timeoutMs)
-  const random = runtime.random('cassandra-connect')
-  const hostList = options.contactPoints.join(', ')
+  const signal = waitUntil ?? deadline.signal
+  const backOff = createStartupBackoff(runtime, log, signal)
+  const hosts = options.contactPoints.join(', ')
+  const remedy = options.tls
+    ? 'start Cassandra, or check CASSANDRA_HOSTS and CASSANDRA_TLS'
+    : 'start Cassandra or check CASSANDRA_HOSTS'
   let reason = 'no response'
   try {
-    for (let attempt = 0; !deadline.expired; attempt++) {
+    while (!signal.aborted) {
       const localDataCenter =
         options.localDataCenter ?? (await detectDataCenter(options, sslOptions, runtime, log))
       const policy = new LocalFirstPolicy(localDataCenter, runtime)
-      const connectResult = await open(options, sslOptions, policy, deadline, log)
+      const attempt = runtime.deadline(waitUntil ? timeoutMs : deadline.remainingMs())
+      const connectResult = await open(options, sslOptions, policy, attempt, log).finally(() =>
+        attempt.dispose(),
+      )
       if ('connection' in connectResult) return connectResult.connection
       reason = connectResult.reason ?? reason
-      if (attempt === 0) log.info('waiting for Cassandra', { hosts: hostList, reason })
-      await runtime.sleep(between(random, RETRY_MS / 2, RETRY_MS), deadline.signal)
+      await backOff({ hosts, reason, remedy })
     }
   } finally {
     deadline.dispose()
   }
+  waitUntil?.throwIfAborted()
   throw new CassandraStartError(
-    `could not connect to Cassandra at ${hostList} within ${timeoutMs / 1000} s (${reason}); ` +
-      (options.tls
-        ? 'start Cassandra, or check CASSANDRA_HOSTS and CASSANDRA_TLS'
-        : 'start Cassandra or check CASSANDRA_HOSTS'),
+    `could not connect to Cassandra at ${hosts} within ${timeoutMs / 1000} s (${reason}); ${remedy}`,
   )
 }
 
@@ -89,6 +94,7 @@ async function open(
     if (error instanceof CassandraStartError) throw error
     if (error instanceof DeadlineExceededError) return { reason: undefined }
     throwIfAuthFailed(error, options)
+    throwIfTlsFailed(error, options)
     return { reason: connectReason(error, options) }
   }
 }
@@ -216,11 +222,24 @@ function throwIfAuthFailed(error: unknown, { username }: CassandraOptions): void
   const rejection = inner.find(([, hostError]) => hostError instanceof errors.AuthenticationError)
   if (!rejection) return
   const [host, authError] = rejection
+  // The node could not check the password, because the replicas that store it are down.
+  if (errorMessage(authError).includes('Unable to perform authentication')) return
   const user =
     username === undefined ? 'a connection without credentials' : `the credentials of user "${username}"`
   throw new CassandraStartError(
     `Cassandra at ${host} rejected ${user} (${errorMessage(authError)}); ` +
       'check CASSANDRA_USERNAME and CASSANDRA_PASSWORD',
+  )
+}
+
+/** Throws only if TLS failed with every node, because a node that is still down may have a valid certificate. */
+function throwIfTlsFailed(error: unknown, { contactPoints }: CassandraOptions): void {
+  const inner = error instanceof errors.NoHostAvailableError ? innerErrors(error) : []
+  const codes = inner.map(([, hostError]) => String(Reflect.get(Object(hostError), 'code')))
+  if (codes.length === 0 || !codes.every((code) => TLS_ERROR_CODE.test(code))) return
+  throw new CassandraStartError(
+    `could not connect to Cassandra at ${contactPoints.join(', ')} (${describeError(error)}); ` +
+      'check the CASSANDRA_TLS settings',
   )
 }
 

@@ -8,6 +8,7 @@ import { UNFINISHED_IMPORT_MESSAGE } from '../../transfer.ts'
 import { describeMigration, describeWriter } from '../../writer-version.ts'
 import { describeError, responseCode } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
+import { createStartupBackoff } from '../connection/startup-backoff.ts'
 import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from '../options.ts'
 import { KeyspaceVersion } from './keyspace-version.ts'
 import { FORMAT, SCHEMA_STEPS, type SchemaStep } from './schema-steps.ts'
@@ -30,7 +31,7 @@ export function createStepsTable(keyspace: string, isImport: boolean): string {
   )
 }
 
-/** Startup fails if the migration takes longer than this. */
+/** Startup fails if the migration takes longer than this, not counting a server's wait for nodes that are down. */
 export const SCHEMA_TIMEOUT_MS = 60_000
 /** The timeout for a schema change. Schema changes take longer than ordinary statements. */
 const CHANGE_TIMEOUT_MS = 20_000
@@ -93,26 +94,33 @@ export class Schema {
   }
 
   async #retry<T>(work: () => Promise<T>): Promise<T> {
-    const deadline = this.#runtime.deadline(SCHEMA_TIMEOUT_MS)
-    const random = this.#runtime.random('cassandra-schema')
-    try {
-      for (;;) {
-        try {
-          return await work()
-        } catch (error) {
-          this.#throwIfFatal(error)
-          this.#log.info('retrying the Cassandra schema migration', { reason: describeError(error) })
-          await this.#runtime.sleep(between(random, RETRY_MS / 2, RETRY_MS), deadline.signal)
-          if (!deadline.expired) continue
+    const runtime = this.#runtime
+    const { waitUntil } = this.#options
+    const backOff = waitUntil && createStartupBackoff(runtime, this.#log, waitUntil)
+    let startedAtMs = runtime.monotonicNowMs()
+    for (;;) {
+      waitUntil?.throwIfAborted()
+      try {
+        return await work()
+      } catch (error) {
+        this.#throwIfFatal(error)
+        const reason = describeError(error)
+        // If every node is up, a lasting failure has a cause that waiting cannot fix, such as the wrong replication.
+        if (backOff && this.#client.hosts.values().some((host) => !host.isUp())) {
+          await backOff({ reason, remedy: 'start the nodes that nodetool status reports as down' })
+          startedAtMs = runtime.monotonicNowMs()
+          continue
+        }
+        if (runtime.monotonicNowMs() - startedAtMs >= SCHEMA_TIMEOUT_MS) {
           throw new CassandraStartError(
             `keyspace ${this.#keyspace} could not be opened within ${SCHEMA_TIMEOUT_MS / 1000} s ` +
-              `(${describeError(error)}); check nodetool status and the Cassandra log`,
+              `(${reason}); check nodetool status and the Cassandra log`,
             { cause: error },
           )
         }
+        this.#log.info('retrying the Cassandra schema migration', { reason })
+        await runtime.sleep(between(runtime.random('cassandra-schema'), RETRY_MS / 2, RETRY_MS))
       }
-    } finally {
-      deadline.dispose()
     }
   }
 

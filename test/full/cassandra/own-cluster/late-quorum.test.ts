@@ -1,0 +1,23 @@
+import { expect, it } from '@jest/globals'
+import { ownCassandra } from '../../../support/cassandra/own.ts'
+import { ProcessCluster } from '../../../support/cluster.ts'
+import { eventually } from '../../../support/eventually.ts'
+
+it('[CAS-43] a server waits while Cassandra accepts connections but has no quorum', async () => {
+  await using cleanup = new AsyncDisposableStack()
+  const cassandra = cleanup.adopt(await ownCassandra({ nodes: 2 }), (cluster) => cluster.stop())
+  await using servers = new ProcessCluster({
+    STORAGE: 'cassandra',
+    CASSANDRA_HOSTS: cassandra.hosts.join(),
+    CASSANDRA_REPLICATION: 'SimpleStrategy:2',
+  })
+  await (await servers.addServer()).stop()
+  await cassandra.nodes[1]?.kill()
+
+  const server = await servers.spawnServer()
+  await eventually('the server waits', () => server.log().includes('waiting for Cassandra'))
+  expect(server.log()).toContain('nodetool status reports as down')
+
+  await cassandra.nodes[1]?.start()
+  await server.waitUntilReady()
+})
