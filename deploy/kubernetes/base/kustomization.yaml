@@ -27,3 +27,5 @@ configMapGenerator:
     literals:
       # A private DNS name for the load balancer of the Service gamemesh-main-internal.
       - MAIN_SERVER_URL=http://main.gamemesh.internal:8080
+      # The Service's names inside the cluster.
+      - ALLOWED_HOSTS=gamemesh-region.gamemesh,gamemesh-region.gamemesh.svc,gamemesh-region.gamemesh.svc.cluster.local

@@ -8,5 +8,5 @@ configMapGenerator:
     literals:
       - IS_MAIN=true
       - PLACEMENT_POLICY=latency
-      # The host of the Ingress, and the host in MAIN_SERVER_URL.
-      - ALLOWED_HOSTS=game.example,main.gamemesh.internal
+      # The host of the Ingress, the host in MAIN_SERVER_URL, and the Service's names inside the cluster.
+      - ALLOWED_HOSTS=game.example,main.gamemesh.internal,gamemesh-main.gamemesh,gamemesh-main.gamemesh.svc,gamemesh-main.gamemesh.svc.cluster.local

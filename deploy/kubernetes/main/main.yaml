@@ -40,11 +40,12 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: mesh, containerPort: 7946 }
-          # A server listens only after the schema exists. Creating it across sites can take minutes.
+          # A server listens only after Cassandra is up and has the schema. A restart would not help, so this probe never
+          # gives up. The server exits by itself on an error that waiting cannot fix.
           startupProbe:
             httpGet: { path: /health, port: http }
             periodSeconds: 2
-            failureThreshold: 150
+            failureThreshold: 2147483647
           livenessProbe:
             httpGet: { path: /health, port: http }
             timeoutSeconds: 5

@@ -32,6 +32,7 @@ interface Container {
     readonly value?: string
     readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } }
   }>
+  readonly startupProbe: { readonly periodSeconds: number; readonly failureThreshold: number }
   readonly livenessProbe: Probe
   readonly readinessProbe: Probe
   readonly lifecycle: { readonly preStop: { readonly sleep: { readonly seconds: number } } }
@@ -213,6 +214,16 @@ describe.each(SERVERS)('$name in $site', ({ site, name }) => {
     expect([livenessProbe, readinessProbe].map(({ httpGet }) => httpGet.path)).toEqual(['/health', '/ready'])
     const longestMs = lifecycle.preStop.sleep.seconds * 1000 + longestStopMs(environment)
     expect(template.spec.terminationGracePeriodSeconds * 1000).toBeGreaterThan(longestMs)
+  })
+
+  it('[CAS-43] is not restarted while it waits for Cassandra, even for a year', () => {
+    const [{ startupProbe }] = readServer({ site, name }).template.spec.containers
+    expect(startupProbe.periodSeconds * startupProbe.failureThreshold).toBeGreaterThan(365 * 24 * 3600)
+  })
+
+  it("[OPS-3] accepts its Service's names in the Host header", () => {
+    const names = ['', '.svc', '.svc.cluster.local'].map((suffix) => `${name}.gamemesh${suffix}`)
+    expect(readServer({ site, name }).config.allowedHosts).toEqual(expect.arrayContaining(names))
   })
 
   it('[OPS-3] uses the local data center of a keyspace that is replicated to every site', () => {
