@@ -38,7 +38,7 @@ x-server-environment: &server-environment
   CASSANDRA_TIMEOUT_SECONDS: ${CASSANDRA_TIMEOUT_SECONDS:-5}
   REGISTER_INTERVAL_SECONDS: ${REGISTER_INTERVAL_SECONDS:-5}
   PLACEMENT_POLICY: ${PLACEMENT_POLICY:-latency}
-  # Keeps the terminal readable. The public file also logs each request.
+  # Keeps the terminal readable. With docker-compose.public.yml, the servers also log each request.
   LOG_LEVEL: ${LOG_LEVEL:-warn}
   MATCH_QUEUES: /etc/gamemesh/queues
   # A server that cannot start prints a fix that begins with this command.

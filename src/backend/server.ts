@@ -63,13 +63,13 @@ export interface Server {
 const STALLED_CLIENT_MS = 10_000
 
 /**
- * Opens the store and builds the Express app. If Cassandra is down, it waits until Cassandra is up or `signal` aborts.
+ * Opens the store and builds the Express app. If Cassandra is down, it waits until `signal` aborts, or 10 seconds without one.
  * On failure, it closes everything that it has opened.
  */
 export async function createServer<Game = unknown>(
   config: ServerConfig,
   options: ServerOptions<Game> = {},
-  signal: AbortSignal = new AbortController().signal,
+  signal?: AbortSignal,
 ): Promise<Server> {
   const { role, region, instance, host, requestTimeoutMs, shutdownTimeoutMs } = config
   const { logger: log, flush } = createLog(config.logLevel, { role, region, instance })

@@ -37,7 +37,7 @@ interface ServerState {
   readonly port: () => number
   readonly isStopping: () => boolean
   /** If set, startup waits for Cassandra until this signal aborts. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
 }
 
 /** Opens the tracer, the store and the HTTP client. `lifecycle` closes them in reverse order. */

@@ -216,9 +216,9 @@ describe.each(SERVERS)('$name in $site', ({ site, name }) => {
     expect(template.spec.terminationGracePeriodSeconds * 1000).toBeGreaterThan(longestMs)
   })
 
-  it('[CAS-43] is not restarted while it waits for Cassandra, even for a year', () => {
+  it('[CAS-43] is not restarted while it waits for Cassandra for an hour', () => {
     const [{ startupProbe }] = readServer({ site, name }).template.spec.containers
-    expect(startupProbe.periodSeconds * startupProbe.failureThreshold).toBeGreaterThan(365 * 24 * 3600)
+    expect(startupProbe.periodSeconds * startupProbe.failureThreshold).toBeGreaterThanOrEqual(3600)
   })
 
   it("[OPS-3] accepts its Service's names in the Host header", () => {

@@ -107,7 +107,10 @@ export class Schema {
         const reason = describeError(error)
         // If every node is up, a lasting failure has a cause that waiting cannot fix, such as the wrong replication.
         if (backOff && this.#client.hosts.values().some((host) => !host.isUp())) {
-          await backOff({ reason, remedy: 'start the nodes that nodetool status reports as down' })
+          await backOff({
+            reason,
+            remedy: 'start the nodes that nodetool status reports as down, or check CASSANDRA_REPLICATION',
+          })
           startedAtMs = runtime.monotonicNowMs()
           continue
         }
