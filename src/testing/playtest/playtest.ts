@@ -1,5 +1,6 @@
 import { RulesRejectedError } from '../../backend/matches/errors.ts'
 import type { OnTask } from '../../backend/matches/tasks/on-task.ts'
+import { silentLogger } from '../../base/logger-port.ts'
 import { integerBelow, type RandomStream, seededStream } from '../../base/rng.ts'
 import type { TestRules } from '../load-rules.ts'
 import type { MatchOptions } from '../test-match.ts'
@@ -37,12 +38,16 @@ export async function runPlaytest(rules: TestRules, options: PlaytestOptions): P
   const games: PlayedGame[] = []
   const failures: Finding[] = []
   const rejectedStarts: string[] = []
+  const sharedRunner = rules.createRunner(silentLogger)
+  const sharedRules = { ...rules, createRunner: () => sharedRunner }
 
   let index = 0
   for (; index < options.games && failures.length < MAX_FAILED_GAMES; index++) {
     options.onProgress(index / options.games)
+    // A new instance of the module is slow, so games share one, as on a server, unless hidden state could matter.
+    const isIsolated = index % MODULE_STATE_INTERVAL === 0 || failures.length > 0
     try {
-      const { failure, game } = await playGame(rules, options, index)
+      const { failure, game } = await playGame(isIsolated ? rules : sharedRules, options, index)
       if (failure) failures.push(failure)
       else if (game) games.push(game)
     } catch (error) {

@@ -33,13 +33,7 @@ export class ViewCache {
     this.#delete(matchId)
     this.#entries.set(matchId, { stateJson, stateVersion, views, characters })
     this.#characters += characters
-    // Starting an iteration is slow in a map with many deleted entries.
-    if (this.#characters <= MAX_CHARACTERS) return
-
-    for (const oldest of this.#entries.keys()) {
-      if (this.#characters <= MAX_CHARACTERS) break
-      this.#delete(oldest)
-    }
+    while (this.#characters > MAX_CHARACTERS) this.#delete(this.#entries.keys().next().value as string)
   }
 
   #delete(matchId: string): void {
