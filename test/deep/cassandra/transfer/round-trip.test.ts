@@ -107,7 +107,10 @@ async function dumpFolder(name: string) {
   const tables = new Map<string, unknown[]>()
   const normalize = (row: string) => {
     const at = row.lastIndexOf(' {"')
-    return at < 0 ? row : [row.slice(0, at), { ...JSON.parse(row.slice(at)), expiresAtMs: undefined }]
+    if (at < 0) return row
+
+    const [fields = '', ...data] = row.slice(at).split('\n')
+    return [row.slice(0, at), { ...JSON.parse(fields), expiresAtMs: undefined }, data]
   }
 
   for (const [table, rows] of await readEmbeddedRows(join(folder, name))) {
