@@ -32,6 +32,15 @@ export function Regions() {
   }, [inputs, isMain])
   if (!isMain) return <ReadOnlyRegions regions={regions} />
   const candidates = regions.filter((region) => !region.isMain)
+  // A single server has no placement to preview.
+  if (candidates.length === 0)
+    return (
+      <>
+        <h1>{strings.views.regions}</h1>
+        <RegionTable regions={regions} />
+      </>
+    )
+
   const [first] = explanation.value?.ranked ?? []
   return (
     <>

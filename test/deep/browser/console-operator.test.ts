@@ -81,6 +81,18 @@ describe('the operator token', () => {
   })
 })
 
+describe('the Regions page', () => {
+  it('[CON-7] previews no placement on a single server', async () => {
+    const page = await open(`${protectedUrl}/#regions`)
+    await enterToken(page, await createToken(protectedCluster))
+    await page.getByText('No regional servers have joined yet.').waitFor()
+
+    expect(await page.getByRole('heading', { level: 1 }).allInnerTexts()).toEqual(['Regions'])
+    expect(await page.getByLabel('Preferred region').count()).toBe(0)
+    await page.close()
+  })
+})
+
 describe('the language switch', () => {
   it('[CON-5] overrides the browser language, survives a reload, and applies to the console and the Lab', async () => {
     const page = await open(`${mainUrl}/#regions`)
