@@ -46,7 +46,8 @@ export function readiness(
   const logChange = (failure: string | undefined) => {
     if (failure !== undefined && lastFailure === undefined)
       log.warn('not ready: the store is unavailable', { error: failure })
-    if (failure === undefined && lastFailure !== undefined) log.info('ready again: the store has recovered')
+    // A warning too, so that a log that shows the outage also shows its end.
+    if (failure === undefined && lastFailure !== undefined) log.warn('ready again: the store has recovered')
     lastFailure = failure
   }
   const serverState = () => {

@@ -99,5 +99,6 @@ describe('readiness', () => {
       'not ready: the store is unavailable',
       'ready again: the store has recovered',
     ])
+    expect(lines.find(({ message }) => message.startsWith('ready again'))?.level).toBe('warn')
   })
 })

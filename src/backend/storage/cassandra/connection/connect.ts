@@ -180,7 +180,7 @@ function newClient(
     log.debug('cassandra driver', { driver_level: level, source, detail: message })
   })
   client.on('hostDown', (host: cassandra.Host) => log.warn('Cassandra node is down', { node: host.address }))
-  client.on('hostUp', (host: cassandra.Host) => log.info('Cassandra node is up', { node: host.address }))
+  client.on('hostUp', (host: cassandra.Host) => log.warn('Cassandra node is up', { node: host.address }))
   return client
 }
 
