@@ -56,8 +56,8 @@ export class Duel implements Disposable {
     this.matchId = match.id
     if (this.hasIdlePlayer && seat === 1) return
 
-    session.on('ended', ({ reason }) => this.errors.push(`session ${reason}`))
-    match.on('ended', ({ reason }) => this.errors.push(`match ${reason}`))
+    session.on('ended', ({ reason }) => this.#recordError(`session ${reason}`))
+    match.on('ended', ({ reason }) => this.#recordError(`match ${reason}`))
     match.on('change', ({ state }) => {
       if (!state) return
       const number = state.turns.length
@@ -86,8 +86,13 @@ export class Duel implements Disposable {
       // The final state may have been read before this move was applied.
       if (!this.#isStopped) this.acknowledgedMoveIds.push(id)
     } catch (error) {
-      if (!this.#isStopped) this.errors.push((error as GamemeshError).code)
+      this.#recordError((error as GamemeshError).code)
       await sleep(REPEAT_AFTER_MS)
     }
+  }
+
+  /** After the stop, the benchmark ends the match itself, and a late response can still report that. */
+  #recordError(code: string): void {
+    if (!this.#isStopped) this.errors.push(code)
   }
 }
