@@ -1,11 +1,11 @@
 // Installs and runs a copy of examples/chess.
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { installProject } from '../../../scripts/install-project.ts'
 import { freePorts } from '../ports.ts'
 import { ROOT } from '../project-files.ts'
-import { shell, startServing } from './generated-game.ts'
+import { requireTwoPlayers, shell, startServing } from './generated-game.ts'
 
 const GENERATED = new Set(['.env', 'data', 'dist', 'node_modules', 'package-lock.json', 'vendor'])
 
@@ -18,7 +18,7 @@ export async function buildChess({ hasComputer = false } = {}): Promise<string> 
       recursive: true,
       filter: (path) => !GENERATED.has(basename(path)),
     })
-    if (!hasComputer) requireTwoPlayers(join(folder, 'queues.json'))
+    if (!hasComputer) requireTwoPlayers(folder, 'chess')
     installProject(folder)
     await shell('npm run build', folder)
     return folder
@@ -26,13 +26,6 @@ export async function buildChess({ hasComputer = false } = {}): Promise<string> 
     rmSync(folder, { recursive: true })
     throw error
   }
-}
-
-/** On a busy machine, the computer could take the seat before a test's second stranger arrives. */
-function requireTwoPlayers(queueFile: string): void {
-  const queues = JSON.parse(readFileSync(queueFile, 'utf8'))
-  queues.chess.min_players = 2
-  writeFileSync(queueFile, JSON.stringify(queues))
 }
 
 /** Runs the production server until the result is disposed of. */

@@ -23,10 +23,11 @@ export async function shell(commands: string, cwd: string): Promise<string> {
 }
 
 /** Makes the players wait for each other. On a busy machine, each of them could otherwise get the computer. */
-export function requireTwoPlayers(folder: string): void {
+export function requireTwoPlayers(folder: string, queue = 'duel'): void {
   const path = join(folder, 'queues.json')
-  const { duel } = JSON.parse(readFileSync(path, 'utf8'))
-  writeFileSync(path, JSON.stringify({ duel: { ...duel, min_players: 2 } }))
+  const queues = JSON.parse(readFileSync(path, 'utf8'))
+  queues[queue].min_players = 2
+  writeFileSync(path, JSON.stringify(queues))
 }
 
 /** Creates, installs and builds a project whose queue requires two players. */

@@ -100,7 +100,7 @@ export class Rig {
       args: [ENTRY, 'start'],
       env: { ...this.#defaultEnv(name), ...this.#env },
     })
-    // Retries, as a supervisor would, because a server exits if it cannot reach Cassandra within 10 s.
+    // Retries, as a supervisor would, because a server exits if one of its first queries times out.
     await eventually(`${name} has started`, async () => {
       const server = new ServerProcess(options)
       this.#servers.set(name, server)
