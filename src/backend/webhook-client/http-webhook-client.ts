@@ -1,7 +1,7 @@
 import { Webhook } from 'standardwebhooks'
 import { Client, type Dispatcher } from 'undici'
 import { networkErrorMessage } from '../../base/errors.ts'
-import { InexactNumberError, isObject, parseJson } from '../../base/exact-json.ts'
+import { InexactNumberError, isDeeperThan, isObject, parseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
 import { JSON_TYPE } from '../../platform/http/headers.ts'
@@ -137,6 +137,10 @@ function parseServer(body: Buffer): unknown {
   const server = isObject(response) ? response['server'] : undefined
   if (server === undefined || server === null)
     throw new Error(`the response has no "server" field; ${EXPECTED_RESPONSE}`)
+  // On Node 22, deep nesting overflows the stack in `JSON.stringify`. Each level takes at least two bytes.
+  if (isDeeperThan(server, MAX_SERVER_BYTES / 2))
+    throw new Error(`"server" is nested too deeply to fit in ${MAX_SERVER_BYTES} bytes of JSON`)
+
   const bytes = Buffer.byteLength(JSON.stringify(server))
   if (bytes > MAX_SERVER_BYTES)
     throw new Error(`"server" is ${bytes} bytes of JSON; the maximum is ${MAX_SERVER_BYTES}`)

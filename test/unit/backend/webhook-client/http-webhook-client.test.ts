@@ -206,7 +206,7 @@ describe('the response', () => {
     ['has a null server', '{"server":null}', 'no "server" field'],
     ['has a server over 2 KiB', `{"server":"${'я'.repeat(1_023)}x"}`, '2049 bytes of JSON'],
     ['has a number that would be rounded', '{"server":76561198000000001}', 'send it as a string'],
-    ['is nested 8,000 levels deep', `{"server":${'['.repeat(8_000)}${']'.repeat(8_000)}}`, 'JSON'],
+    ['is nested 8,000 levels deep', `{"server":${'['.repeat(8_000)}${']'.repeat(8_000)}}`, 'too deeply'],
   ])('[MATCH-62] is rejected if its body %s', async (_problem, body, message) => {
     const { url } = await startAllocator((response) => response.end(body))
     await expect(allocate(url)).rejects.toThrow(message)
