@@ -1,4 +1,5 @@
 import type { OutageMonitor } from '../../regions/outages/outage-monitor.ts'
+import { GRACE_MS, type Outage } from '../../regions/outages/outages.ts'
 import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
 import type { Match, Member, RulesMatch } from '../match.ts'
 import { currentMembers } from '../roster.ts'
@@ -14,7 +15,11 @@ export interface ServerInterval {
 }
 
 /** Returns the intervals in which a member's server had failed. One that is still open ends at its limit. */
-export function failoverPauses(match: Match, peers: Pick<PeerMonitor, 'failures'>): ServerInterval[] {
+export function failoverPauses(
+  match: Match,
+  peers: Pick<PeerMonitor, 'failures'>,
+  outages: readonly Outage[],
+): ServerInterval[] {
   // This runs several times for every move, so the usual case avoids building the intervals.
   const hasFailed = (server: string | undefined) => server !== undefined && peers.failures(server).length > 0
   if (
@@ -24,26 +29,52 @@ export function failoverPauses(match: Match, peers: Pick<PeerMonitor, 'failures'
 
   return currentMembers(match)
     .flatMap(connectionsOf)
-    .flatMap(({ server, startMs, endMs }) =>
-      peers.failures(server).map((failure) => ({
-        server,
-        startMs: Math.max(startMs, failure.startMs),
-        endMs: Math.min(endMs, failure.endMs, failure.startMs + MAX_FAILOVER_PAUSE_MS),
-      })),
+    .flatMap((connection) =>
+      peers.failures(connection.server).flatMap((failure) => reconnectWindows(connection, failure, outages)),
     )
 }
 
 /** Changes when the match is paused or resumed, and during an outage or a surge. */
 export function pauseKey(
   match: RulesMatch,
-  outageMonitor: Pick<OutageMonitor, 'phase'>,
+  outageMonitor: Pick<OutageMonitor, 'phase' | 'isInOutage' | 'outages'>,
   peers: Pick<PeerMonitor, 'failures' | 'surges' | 'isSurging'>,
 ): string {
-  const pauses = [
-    ...failoverPauses(match, peers),
-    ...peers.surges.filter(({ endMs }) => endMs > match.startedAtMs),
+  // The end of the current outage keeps moving, which must not cause a message each time.
+  const outages = outageMonitor.isInOutage ? [] : outageMonitor.outages
+  const pauses = failoverPauses(match, peers, outages)
+  const surges = peers.surges.filter(({ endMs }) => endMs > match.startedAtMs)
+  if (pauses.length === 0 && surges.length === 0) return outageMonitor.phase
+
+  // A message makes clients resend their moves, so only the last member to return causes one.
+  const pausedAtMs = Math.min(...pauses.map(({ startMs }) => startMs))
+  const resumesAtMs = Math.max(...pauses.map(({ endMs }) => endMs))
+  return JSON.stringify([outageMonitor.phase, pausedAtMs, resumesAtMs, surges, peers.isSurging])
+}
+
+/**
+ * Returns the parts of a failure in which a match waits for the member. Nobody can reconnect during an outage
+ * of the cluster, so the wait continues after it. All players then reconnect at once, which can outlast the grace period.
+ */
+function reconnectWindows(
+  connection: ServerInterval,
+  failure: Outage,
+  outages: readonly Outage[],
+): ServerInterval[] {
+  const lostAtMs = Math.max(connection.startMs, failure.startMs)
+  const backAtMs = Math.min(connection.endMs, failure.endMs)
+  const later = outages.filter(({ endMs, isLocal }) => !isLocal && endMs > lostAtMs)
+
+  const windows = [
+    { startMs: lostAtMs, endMs: failure.startMs + MAX_FAILOVER_PAUSE_MS },
+    ...later.map(({ endMs }) => ({ startMs: endMs, endMs: endMs + GRACE_MS + MAX_FAILOVER_PAUSE_MS })),
   ]
-  return `${outageMonitor.phase} ${pauses.length > 0 && JSON.stringify([pauses, peers.isSurging])}`
+  return windows
+    .map(({ startMs, endMs }, index) => {
+      const nextOutageAtMs = later[index]?.startMs ?? Infinity
+      return { server: connection.server, startMs, endMs: Math.min(endMs, nextOutageAtMs, backAtMs) }
+    })
+    .filter(({ startMs, endMs }) => startMs < endMs)
 }
 
 function connectionsOf(member: Member): ServerInterval[] {

@@ -7,7 +7,7 @@ export const MIN_UPTIME_MS = 30_000
 /** Every server reads every other server's outages with the registry, so the list is short. */
 export const MAX_OUTAGES = 8
 /** The lease of a healthy server is never older than this. */
-const MAX_LEASE_AGE_MS = 4_000
+export const MAX_LEASE_AGE_MS = 4_000
 
 /** An interval of wall time in which a server was frozen or could not use the store. */
 export interface Outage {

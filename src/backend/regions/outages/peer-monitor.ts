@@ -1,6 +1,6 @@
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import type { Mesh } from '../discovery/mesh-port.ts'
-import { addOutage, MAX_OUTAGES, type Outage } from './outages.ts'
+import { addOutage, MAX_LEASE_AGE_MS, MAX_OUTAGES, type Outage } from './outages.ts'
 
 /** One missed renewal is normal, because the servers' timers drift. */
 const GONE_AFTER_RENEWALS = 2
@@ -85,7 +85,8 @@ export class PeerMonitor {
   /** Returns the run's recent failures, oldest first. A failure's end is Infinity while it lasts. */
   failures(runId: string): readonly Outage[] {
     const peer = this.#peers.get(runId)
-    if (!peer) return []
+    // A run that ended before this server started can have failed at any time.
+    if (!peer) return this.isGone(runId) ? [{ startMs: 0, endMs: Infinity }] : []
 
     const { aliveAtMs, silentSinceMs = -Infinity, endedFailures } = peer
     const isFailing = this.isGone(runId) || silentSinceMs >= aliveAtMs
@@ -145,7 +146,11 @@ export class PeerMonitor {
 
     const renewal = { renewedAt, aliveAtMs, missedRenewals: 0 }
     if (peer) Object.assign(peer, renewal)
-    else this.#peers.set(runId, { ...renewal, nextPingAtMs: 0, endedFailures: [] })
+    else {
+      // A new server can find the lease of a run that has already ended.
+      const silentSinceMs = nowMs - aliveAtMs > MAX_LEASE_AGE_MS ? nowMs : undefined
+      this.#peers.set(runId, { ...renewal, silentSinceMs, nextPingAtMs: 0, endedFailures: [] })
+    }
   }
 
   #recordOverload(nowMs: number): void {

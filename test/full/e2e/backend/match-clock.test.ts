@@ -13,6 +13,7 @@ const LOCK_HOLDER = join(import.meta.dirname, '../../../support/lock-holder.ts')
 const FLOOD_MS = 20_000
 const WARM_UP_MS = 5_000
 const FAULT_MS = 6_000
+const SLOW_RECONNECT_MS = 12_000
 /** The test's wall clock and the server's can differ by this much. */
 const CLOCK_ERROR_MS = 100
 
@@ -73,5 +74,19 @@ describe.each(['stop', 'kill'] as const)('the match clock after a %s and a resta
   it('[MATCH-202] omits only the downtime of the whole cluster and the grace period', async () => {
     await using match = await startTimedMatch({}, ['eu'])
     await expectRestartRefund(match, signal, 5_000)
+  })
+
+  it('[MATCH-428] waits beyond the grace period for a player who was connected', async () => {
+    await using match = await startTimedMatch({})
+    const session = await match.connect()
+    await match.main[signal]()
+    const stoppedAtMs = Date.now()
+    session.disconnect()
+    await match.cluster.addServer(match.main.env)
+    const downtimeMs = Date.now() - stoppedAtMs
+    await sleep(SLOW_RECONNECT_MS)
+
+    const { maxPausedMs } = await match.move()
+    expect(maxPausedMs).toBeGreaterThanOrEqual(downtimeMs + SLOW_RECONNECT_MS - CLOCK_ERROR_MS)
   })
 })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
 import { GRACE_MS } from '../../../../src/backend/regions/outages/outages.ts'
-import { connect } from '../../../../src/client/index.ts'
+import { connect, type GameSession } from '../../../../src/client/index.ts'
 import { ProcessCluster, type Settings } from '../../../support/cluster.ts'
 import { eventually } from '../../../support/eventually.ts'
 import type { ServerProcess } from '../../../support/server-process.ts'
@@ -24,12 +24,17 @@ export interface TimedMatch extends AsyncDisposable {
   readonly cluster: ProcessCluster
   readonly main: ServerProcess
   readonly servers: readonly ServerProcess[]
+  /** Gives a player a socket, and leaves the server time to record it. */
+  connect(): Promise<GameSession>
   /** Makes a move, and returns the bounds of the time by which match time lags the wall time. */
   move(): Promise<{ readonly minPausedMs: number; readonly maxPausedMs: number }>
 }
 
 /** Starts main, a server for each region, and a match whose players then use only HTTP. */
-export async function startTimedMatch(settings: Settings, regions: readonly string[] = []) {
+export async function startTimedMatch(
+  settings: Settings,
+  regions: readonly string[] = [],
+): Promise<TimedMatch> {
   await using cleanup = new AsyncDisposableStack()
   const duel = { teams: 2, team_size: 1, rules: './rules.js' }
   const cluster = cleanup.use(new ProcessCluster({ ...settings, MATCH_QUEUES: { duel } }))
@@ -56,8 +61,20 @@ export async function startTimedMatch(settings: Settings, regions: readonly stri
     return response.ok && { minPausedMs: sentAtMs - state, maxPausedMs: Date.now() - state }
   }
 
+  async function connectBob() {
+    const session = await (await connect(main.url)).start('bob')
+    await sleep(THINKING_MS)
+    return session
+  }
+
   const move = () => eventually('the move is accepted', tryMove)
-  return Object.assign(cleanup.move(), { cluster, main, servers, move }) satisfies TimedMatch
+  return Object.assign(cleanup.move(), {
+    cluster,
+    main,
+    servers,
+    connect: connectBob,
+    move,
+  })
 }
 
 /** Repeats a request without a token on thousands of connections, while `work` runs. */

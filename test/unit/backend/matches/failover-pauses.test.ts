@@ -68,17 +68,6 @@ describe("the match clock when a member's server fails", () => {
     expect(await elapsedMs()).toBe(500)
   })
 
-  it('[MATCH-423] credits a failure that coincides with an outage once', async () => {
-    const { killMain, faults, memory, advance, elapsedMs } = await connectedMatch()
-    await killMain()
-    faults.store.check = () => Promise.reject(new Error('the store is down'))
-    await advance(6_000)
-    Object.assign(faults.store, memory)
-    await advance(14_000)
-    // The last renewal was 500 ms before the failure.
-    expect(await elapsedMs()).toBe(20_000 - 14_500)
-  })
-
   it.each([4_000, 11_000])(
     '[MATCH-424] keeps running if the member disconnected %d ms earlier',
     async (earlierMs) => {
@@ -144,5 +133,67 @@ describe("the match clock when a member's server fails", () => {
     faults.dropsEvents = true
     await advance(TURN_MS + 3_000)
     expect(bob.latest()).toMatchObject({ match: { state: [{}, {}, { event: 'timer' }], resumes_in_ms: 0 } })
+  })
+})
+
+describe.each([
+  ['whose lease this server has read', true],
+  ['that this server knows only from the match, as after a restart', false],
+])('the match clock after an outage that took down a server %s', (_name, readsLeases) => {
+  /** Returns at the recovery. A probe notices it within a second. */
+  async function afterOutage() {
+    const cluster = await connectedMatch({}, readsLeases)
+    const { killMain, faults, memory, advance } = cluster
+    await killMain()
+    faults.isMainAlive = false
+    const outage = async () => {
+      faults.store.check = () => Promise.reject(new Error('the store is down'))
+      await advance(30_000)
+      Object.assign(faults.store, memory)
+    }
+    await outage()
+    return { ...cluster, outage }
+  }
+
+  it('[MATCH-428] waits for a member who needs longer than the grace period', async () => {
+    const { advance, connect, bob, elapsedMs, events } = await afterOutage()
+    await advance(18_000)
+    expect(bob.latest()?.['resumes_in_ms']).toBeGreaterThan(18_000)
+
+    connect('ann')
+    await advance(500 + 2_000)
+    expect(bob.latest()).toMatchObject({ type: 'clock', resumes_in_ms: 0 })
+    expect(await elapsedMs()).toBe(2_000)
+    expect(await events()).toEqual(['move bob'])
+  })
+
+  it('[MATCH-428] continues the wait after a second outage', async () => {
+    const { advance, outage, elapsedMs } = await afterOutage()
+    await advance(8_000)
+    await outage()
+    await advance(15_000)
+    expect(await elapsedMs()).toBe(0)
+  })
+
+  it("[MATCH-428] is not resumed by that server's old lease", async () => {
+    const { advance, regional, lease, elapsedMs } = await afterOutage()
+    await advance(10_000)
+    regional.matches.peerMonitor.recordRenewals([
+      { runId: 'main', renewedAt: lease.renewedAt, isShedding: false },
+    ])
+    expect(await elapsedMs()).toBe(0)
+  })
+
+  it.each([
+    ['5 s if the member is back at once', true, 5_000],
+    ['20 s if the member never returns', false, 20_000],
+  ])('[MATCH-428] resumes after %s', async (_case, isBack, pauseMs) => {
+    const { advance, connect, elapsedMs } = await afterOutage()
+    if (isBack) connect('ann')
+    await advance(pauseMs + 3_000)
+
+    const chargedMs = await elapsedMs()
+    expect(chargedMs).toBeGreaterThanOrEqual(2_000)
+    expect(chargedMs).toBeLessThanOrEqual(3_000)
   })
 })

@@ -21,10 +21,10 @@ export const RULES: Rules<State> = {
 }
 
 /** Returns a cluster in which the regional server reads the main server's lease. */
-export async function presenceCluster(queue: Partial<Queue> = {}) {
+export async function presenceCluster(queue: Partial<Queue> = {}, readsLeases = true) {
   const cluster = createCluster({ rules: directRules(RULES), awayMs: 10_000, ...queue })
   const { main, regional, faults, runtime, advance } = cluster
-  const lease = { isRenewed: true, isReadable: true, renewedAt: 0 }
+  const lease = { isRenewed: true, isReadable: readsLeases, renewedAt: 0 }
   const load = { isShedding: false }
   const syncRegistry = async () => {
     if (!lease.isReadable) return
@@ -46,8 +46,8 @@ export async function presenceCluster(queue: Partial<Queue> = {}) {
 }
 
 /** Ann is connected to the main server. Bob is connected to the regional server, and has just moved. */
-export async function connectedMatch(queue: Partial<Queue> = {}) {
-  const cluster = await presenceCluster(queue)
+export async function connectedMatch(queue: Partial<Queue> = {}, readsLeases = true) {
+  const cluster = await presenceCluster(queue, readsLeases)
   const [ann, bob] = [cluster.connectToMain('ann'), cluster.connect('bob')]
   const match = await cluster.play('ann', 'bob')
   await cluster.advance(3_000)
