@@ -9,6 +9,8 @@ import type { System } from './systems/system.ts'
 export const MAX_P99_MS = 250
 /** Java's optimizing compiler needs this long. */
 const CASSANDRA_WARM_UP_SECONDS = 120
+/** Before the warm-up, more concurrent joins can make Cassandra time out. */
+const COLD_JOINS = 12
 /** A single miss can be noise. */
 const ATTEMPTS = 2
 const MIN_GROWTH = 1.1
@@ -43,7 +45,7 @@ export async function findCapacity(
 
   console.error(`Searching for the capacity of ${name}`)
   await using running = await RunningSystem.start(system, machine)
-  await running.growTo(Math.min(options.players, maxPlayers))
+  await running.growTo(Math.min(options.players, maxPlayers), COLD_JOINS)
   await saturate(running, options.usesCassandra ? CASSANDRA_WARM_UP_SECONDS : 2 * options.seconds)
 
   let passed: Step | undefined

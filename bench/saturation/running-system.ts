@@ -91,9 +91,9 @@ export class RunningSystem implements AsyncDisposable {
   }
 
   /** Starts matches until the server has this many players. */
-  async growTo(players: number): Promise<void> {
+  async growTo(players: number, concurrency = CONCURRENT_JOINS): Promise<void> {
     const missing = Array.from({ length: Math.ceil((players - this.players) / 2) })
-    await inParallel(missing, async () => this.tables.push(await this.#openTable()), CONCURRENT_JOINS)
+    await inParallel(missing, async () => this.tables.push(await this.#openTable()), concurrency)
   }
 
   startPings(): Disposable {
