@@ -133,6 +133,7 @@ async function* checkDeployment(
   for (const region of registry.drainedRegions)
     if (!registry.removedRegions.includes(region))
       yield { severity: 'note', message: `region ${region} is drained and accepts no sessions` }
+  yield* checkPlayerUrls(registry)
   yield* checkQueueFiles(registry)
   for (const findings of await Promise.all(registry.servers.map(checkServer))) yield* findings
 
@@ -198,6 +199,19 @@ function findUnavailableRegions(
           : `start a server for ${region}, or, if the region is retired, remove it: ${SHELL_COMMAND} regions remove ${region}`,
       ),
     )
+}
+
+/** A shared URL is only a warning, because it can belong to a load balancer in front of several regions. */
+function* checkPlayerUrls({ servers }: RegistryContent): Generator<Finding> {
+  for (const [url, group] of Map.groupBy(servers, ({ descriptor }) => descriptor.playerUrl)) {
+    const regions = [...new Set(group.map(({ descriptor }) => descriptor.region))].sort()
+    if (url === undefined || regions.length === 1) continue
+    yield {
+      severity: 'warn',
+      message: `regions ${regions.join(', ')} share the PLAYER_URL ${url}, so clients cannot choose between them`,
+      remedy: 'give each region its own PLAYER_URL, unless this one is a load balancer for all of them',
+    }
+  }
 }
 
 /** If two servers define a queue differently, their players cannot meet in it. */

@@ -94,6 +94,22 @@ it('[CLI-21] doctor fails while a region has no server, until the region is drai
   expect(drained.stdout).not.toMatch(/region (asia|oceania) is unavailable/)
 })
 
+it('[CLI-21] doctor warns if regions share a PLAYER_URL, but not if the servers of one region do', async () => {
+  await using own = new InProcessCluster({ PLAYER_URL: 'https://game.example' })
+  const ownMain = await own.addServer()
+  await Promise.all([
+    own.addRegion(ownMain, 'eu'),
+    own.addRegion(ownMain, 'us', { PLAYER_URL: 'https://game.example/us' }),
+    own.addRegion(ownMain, 'us', { PLAYER_URL: 'https://game.example/us' }),
+  ])
+
+  const { status, stdout } = await own.run(['doctor'])
+  expect(stdout.match(/^warn.*/gm)).toEqual([
+    expect.stringContaining('regions eu, main share the PLAYER_URL https://game.example,'),
+  ])
+  expect(status).toBe(0)
+})
+
 /** Adds a server to the registry, and lets `respond` handle the requests to that server's address. */
 async function addStandIn({ dataDir }: InProcessCluster, region: string, respond: RequestListener) {
   const server = createServer(respond)
