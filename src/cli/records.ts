@@ -38,9 +38,9 @@ const remove = subcommand(REMOVE, async ({ args: names }) => {
     const selectors = names.filter((name) => `${record.name}/`.startsWith(`${name}/`))
     if (selectors.length === 0) return
 
-    await record.remove()
     for (const name of selectors) unmatched.delete(name)
-    process.stdout.write(`removed ${record.name}\n`)
+    if (await record.remove()) process.stdout.write(`removed ${record.name}\n`)
+    else printNotice(`skipped ${record.name}, which has just changed; check "${SHELL_COMMAND} records list"`)
   })
 
   if (unmatched.size === 0) return EXIT_OK

@@ -36,8 +36,8 @@ export type MatchRecord =
 export interface UnreadableRecord {
   readonly kind: 'unreadable'
   readonly name: string
-  /** Deletes the record, unless a server has rewritten it in the meantime. */
-  remove(): Promise<void>
+  /** Deletes the record, unless a server has rewritten it in the meantime. Returns false if it was skipped. */
+  remove(): Promise<boolean>
 }
 
 export type ScannedRecord = StoreRecord | UnreadableRecord

@@ -91,6 +91,21 @@ it('[BAD-2] a score that replaces a damaged one survives the removal that was ab
   })
 })
 
+it('[BAD-2] the removal of a match reports whether its conditional delete was applied', async () => {
+  await (await keyspace.open()).close()
+  await keyspace.cql(
+    "INSERT INTO KS.matches (match_id, version, data) VALUES ('bad', 1, '{') IF NOT EXISTS USING TTL 3600",
+  )
+
+  const results: boolean[] = []
+  await withCassandraTransfer(keyspace.options, 'inspect', runtime, async (store) => {
+    for await (const record of store.inspect())
+      if (record.kind === 'unreadable' && record.name === 'matches/bad')
+        results.push(await record.remove(), await record.remove())
+  })
+  expect(results).toEqual([true, false])
+})
+
 it('[HTTP-28] a server is not ready while Cassandra serves its reads but rejects its lease', async () => {
   await using cluster = newCluster()
   const server = await cluster.addServer()

@@ -1,9 +1,10 @@
 import { cpSync } from 'node:fs'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { formatMatchRow } from '../../../src/backend/storage/embedded/match-rows.ts'
 import { hashId } from '../../../src/backend/players/player-row.ts'
 import { withDataFolder } from '../../../src/backend/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
+import { Environment } from '../../../src/backend/storage/embedded/environment.ts'
 import { SessionTables } from '../../../src/backend/storage/embedded/session-tables.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { callApi } from '../../support/call-api.ts'
@@ -191,6 +192,27 @@ describe('a damaged record in the embedded store', () => {
     const imported = await cluster.run(['import', 'file'], { DATA_DIR: 'copy' })
     for (const kind of ['sessions', 'scores', 'matches']) expect(imported.stdout).toContain(`  ${kind}: 1\n`)
   })
+
+  it.each(['matches', 'sessions'])(
+    '[BAD-2] in %s is reported as skipped if it changes just before its removal',
+    async (table) => {
+      const transact = Reflect.get(Environment.prototype, 'transact')
+      // Each transaction runs twice, as if another operator had removed the record first.
+      const spy = jest.spyOn(Environment.prototype, 'transact').mockImplementation(async function (
+        this: Environment,
+        work,
+      ) {
+        await transact.call(this, work)
+        return transact.call(this, work)
+      })
+
+      const { stdout, stderr } = await cluster
+        .run(['records', 'remove', table])
+        .finally(() => spy.mockRestore())
+      expect(stdout).toBe('')
+      expect(stderr).toContain(`skipped ${table}/`)
+    },
+  )
 
   it('[BAD-2] is reported by doctor, and can be removed while a server runs', async () => {
     const server = await cluster.addServer()

@@ -81,9 +81,9 @@ export class BulkClient {
     )
   }
 
-  /** The statement must be idempotent. Unlike `write`, this method accepts a condition. */
-  async execute(query: string, params: readonly unknown[]): Promise<void> {
-    await this.#retry(() => this.#client.execute(query, [...params], this.#options))
+  /** The statement must be idempotent. Unlike `write`, this method accepts a condition, and returns whether it held. */
+  async execute(query: string, params: readonly unknown[]): Promise<boolean> {
+    return (await this.#retry(() => this.#client.execute(query, [...params], this.#options))).wasApplied()
   }
 
   async #retry<T>(send: () => Promise<T>): Promise<T> {

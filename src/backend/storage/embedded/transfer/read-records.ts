@@ -59,12 +59,16 @@ function* readSessions(environment: Environment): Records {
       const record = tables.readRecord(sessionId)
       return record ? [record] : []
     })
-  const remove = (sessionId: string) =>
-    environment.transact(() => {
+  const remove = async (sessionId: string) => {
+    let isUnreadable = false
+    await environment.transact(() => {
       tables.beginBatch()
-      if (!read(sessionId)) tables.removeUnreadable(sessionId)
+      isUnreadable = !read(sessionId)
+      if (isUnreadable) tables.removeUnreadable(sessionId)
       tables.endBatch()
     })
+    return isUnreadable
+  }
 
   for (const id of tables.ids())
     yield* read(id) ?? [{ kind: 'unreadable', name: sessionName(id), remove: () => remove(id) }]
@@ -129,11 +133,15 @@ function unreadableRow<K extends Key>(
   { key, value }: { readonly key: K; readonly value: string },
   removeIndexEntries?: () => void,
 ): UnreadableRecord {
-  const remove = () =>
-    environment.transact(() => {
-      if (table.get(key) !== value) return
+  const remove = async () => {
+    let isUnchanged = false
+    await environment.transact(() => {
+      isUnchanged = table.get(key) === value
+      if (!isUnchanged) return
       table.removeSync(key)
       removeIndexEntries?.()
     })
+    return isUnchanged
+  }
   return { kind: 'unreadable', name, remove }
 }
