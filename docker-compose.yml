@@ -36,6 +36,8 @@ x-server-environment: &server-environment
   CASSANDRA_KEYSPACE: ${CASSANDRA_KEYSPACE:-game_backend}
   CASSANDRA_CONSISTENCY: ${CASSANDRA_CONSISTENCY:-QUORUM}
   CASSANDRA_TIMEOUT_SECONDS: ${CASSANDRA_TIMEOUT_SECONDS:-5}
+  # After a reboot, Docker starts the servers without waiting for Cassandra.
+  STORAGE_WAIT_SECONDS: ${STORAGE_WAIT_SECONDS:-3600}
   REGISTER_INTERVAL_SECONDS: ${REGISTER_INTERVAL_SECONDS:-5}
   PLACEMENT_POLICY: ${PLACEMENT_POLICY:-latency}
   # Keeps the terminal readable. With docker-compose.public.yml, the servers also log each request.

@@ -18,6 +18,8 @@ services:
       HOST: 0.0.0.0
       PORT: '8080'
       DATA_DIR: /data/store
+      # If you move to Cassandra, the server waits this long for it to start.
+      STORAGE_WAIT_SECONDS: '${STORAGE_WAIT_SECONDS:-3600}'
       PLAYER_URL: https://${DOMAIN:?add your domain to .env}
       # Caddy reports each player's address.
       TRUST_PROXY: '${TRUST_PROXY:-1}'

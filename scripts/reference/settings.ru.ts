@@ -144,6 +144,10 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   STORAGE: {
     description: 'Где хранятся сессии: `cassandra` или `embedded` (файлы LMDB, для серверов одной машины)',
   },
+  STORAGE_WAIT_SECONDS: {
+    description:
+      'Сколько сервер ждёт при запуске, пока Cassandra начнёт принимать соединения и соберёт кворум. После этого он завершается с ошибкой',
+  },
   DATA_DIR: { description: 'Каталог встроенного хранилища, общий для серверов одной машины' },
   CASSANDRA_HOSTS: { description: 'Узлы для подключения, через запятую. Порт по умолчанию — 9042' },
   CASSANDRA_KEYSPACE: { description: 'Keyspace; создаётся вместе с таблицами, если его нет' },

@@ -63,7 +63,7 @@ export interface Server {
 const STALLED_CLIENT_MS = 10_000
 
 /**
- * Opens the store and builds the Express app. If Cassandra is down, it waits until `signal` aborts, or 10 seconds without one.
+ * Opens the store and builds the Express app. If Cassandra is down, it waits for `STORAGE_WAIT_SECONDS`, or until `signal` aborts.
  * On failure, it closes everything that it has opened.
  */
 export async function createServer<Game = unknown>(
@@ -120,6 +120,6 @@ export async function createServer<Game = unknown>(
 
     return { app, log, listen: () => (listening ??= start().catch(closeAndRethrow)), close }
   } catch (error) {
-    return closeAndRethrow(error)
+    return closeAndRethrow(signal?.aborted ? signal.reason : error)
   }
 }

@@ -9,6 +9,8 @@ configMapGenerator:
   - name: gamemesh
     literals:
       - STORAGE=cassandra
+      # A pod waits for Cassandra for as long as its startup probe allows, instead of entering a crash loop.
+      - STORAGE_WAIT_SECONDS=3600
       - CASSANDRA_CONSISTENCY=LOCAL_QUORUM
       # The names must match the data centers in `nodetool status`.
       - CASSANDRA_REPLICATION=NetworkTopologyStrategy:eu=3,us=3,asia=3

@@ -156,6 +156,7 @@ function commonConfig(env: CleanEnv) {
     failoverAfterMs: toMs(env.FAILOVER_AFTER_SECONDS),
     relocationsPerSecond: env.RELOCATIONS_PER_SECOND,
     maxWebSockets: env.MAX_WEBSOCKETS,
+    storageWaitMs: toMs(env.STORAGE_WAIT_SECONDS),
     requestTimeoutMs: toMs(env.REQUEST_TIMEOUT_SECONDS ?? env.CASSANDRA_TIMEOUT_SECONDS),
     shutdownTimeoutMs: toMs(env.SHUTDOWN_TIMEOUT_SECONDS),
     storage: env.STORAGE === 'embedded' ? { kind: env.STORAGE, dataDir: env.DATA_DIR } : cassandraConfig(env),

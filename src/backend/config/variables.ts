@@ -191,6 +191,10 @@ const regional = {
 }
 
 const embedded = {
+  STORAGE_WAIT_SECONDS: seconds({ min: 0.1, max: DAY_SECONDS })({
+    default: 15,
+    desc: 'How long a starting server waits for Cassandra to accept connections and have a quorum. After that, it exits with an error.',
+  }),
   DATA_DIR: str({
     default: DEFAULT_DATA_DIR,
     desc: 'Directory of the embedded store, shared by all servers on the machine.',

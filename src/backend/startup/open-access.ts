@@ -46,9 +46,10 @@ export async function openAccess(
     throw new ClusterProtectedError('this cluster requires authentication, but PLAYER_KEY is not set')
   const secret = await ClusterSecret.open(values, generateSecret(), runtime, log)
   await secret.joinRenewal()
+  const tokens = await TokenCache.open({ values, reportDiscard, runtime, log })
+  // Start polling only after the last query, because the caller retries this function if a query fails.
   secret.start()
   lifecycle.opened('cluster secret', () => secret.stop())
-  const tokens = await TokenCache.open({ values, reportDiscard, runtime, log })
   tokens.start()
   lifecycle.opened('token list', () => tokens.stop())
   const credentials = new ClusterCredentials(secret)

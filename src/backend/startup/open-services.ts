@@ -36,7 +36,7 @@ interface ServerState {
   /** Returns the bound port, or the configured port if the server is not listening yet. */
   readonly port: () => number
   readonly isStopping: () => boolean
-  /** If set, startup waits for Cassandra until this signal aborts. */
+  /** Ends the wait for Cassandra early. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -58,22 +58,29 @@ export async function openServices(
     },
     recordSkipped: (record) => reportDiscard('record', { record }),
   }
-  const store = await openStore(config, runtime, storeEvents, log, { waitUntil: signal })
+  const wait = runtime.deadline(config.storageWaitMs)
+  lifecycle.opened('startup timer', () => wait.dispose())
+  const store = await openStore(config, runtime, storeEvents, log, {
+    connectTimeoutMs: config.storageWaitMs,
+    waitUntil: signal ? AbortSignal.any([signal, wait.signal]) : wait.signal,
+  })
   lifecycle.opened('session store', () => store.close())
-  await rejectUnfinishedImport(store.clusterValues)
-  await markImportAsUsed(store.clusterValues)
-  await store.recordVersion()
   const client = new UndiciRegionClient()
   lifecycle.opened('connections to other servers', () => client.close())
   const values = store.clusterValues
-  const { secret, ...access } = await openAccess(config, {
-    values,
-    client,
-    runtime,
-    log,
-    lifecycle,
-    reportDiscard,
-  })
+  async function loadValues() {
+    await rejectUnfinishedImport(values)
+    await markImportAsUsed(values)
+    await store.recordVersion()
+    return {
+      generation: await readGeneration(values),
+      // Unlike the cluster secret, this key is never renewed, because running matches depend on it.
+      tokenKey: await openValue(values, 'server_token_key', generateSecret()),
+      ...(await openAccess(config, { values, client, runtime, log, lifecycle, reportDiscard })),
+    }
+  }
+  const { generation, tokenKey, secret, ...access } = await (store.retryAtStartup?.(loadValues) ??
+    loadValues())
   const { queues = new Map(), webhookSecrets = [] } = config.getSecrets()
   const webhookClient = new HttpWebhookClient(webhookSecrets)
   const blockedTime = new BlockedTime()
@@ -87,7 +94,7 @@ export async function openServices(
     idleMs: () => performance.nodeTiming.idleTime,
     log,
     store,
-    generation: await readGeneration(values),
+    generation,
     auditStore: store,
     players: store.players,
     client,
@@ -97,8 +104,7 @@ export async function openServices(
       onTask,
       store: store.matches,
       allocator: webhookClient,
-      // Unlike the cluster secret, this key is never renewed, because running matches depend on it.
-      tokenKey: await openValue(values, 'server_token_key', generateSecret()),
+      tokenKey,
       guardTicket: beforeTicket && guardTickets(beforeTicket),
       blockedMs: () => blockedTime.totalMs,
       metrics: metrics.matches,

@@ -11,7 +11,7 @@ export async function openStore(
   runtime: Runtime,
   events: StoreEvents,
   log: Logger,
-  overrides: Pick<CassandraOptions, 'skipSchemaUpgrade' | 'waitUntil'> = {},
+  overrides: Pick<CassandraOptions, 'skipSchemaUpgrade' | 'connectTimeoutMs' | 'waitUntil'> = {},
 ): Promise<OpenedStore> {
   const { storage, sessionSettings } = config
   if (storage.kind === 'embedded') {

@@ -12,6 +12,8 @@ export interface HasNodes {
 export interface HasVersion {
   /** Only a server calls this method, so that a command of a version that never serves leaves no record. */
   recordVersion(): Promise<void>
+  /** Retries idempotent `work` while the store has no quorum for it. */
+  retryAtStartup?<T>(work: () => Promise<T>): Promise<T>
   /** Names the schema steps that `skipSchemaUpgrade` has left for the servers. */
   readonly pendingSchemaSteps?: readonly string[]
 }

@@ -1,5 +1,9 @@
-import { expect, it } from '@jest/globals'
+import { once } from 'node:events'
+import { type AddressInfo, createServer as createTcpServer } from 'node:net'
+import { expect, it, jest } from '@jest/globals'
+import cassandra from 'cassandra-driver'
 import { createServer, loadConfig } from '../../../src/backend/index.ts'
+import { CassandraClusterValues } from '../../../src/backend/storage/cassandra/cluster/cluster-values.ts'
 import { emptyKeyspace, testHosts } from '../../support/cassandra/keyspaces.ts'
 import { InProcessCluster, ProcessCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -41,4 +45,38 @@ it('[CAS-43] createServer stops waiting when its signal aborts', async () => {
   await expect(createServer(config, {}, AbortSignal.timeout(200))).rejects.toMatchObject({
     name: 'TimeoutError',
   })
+})
+
+it('[CAS-43] a server gives up on a port that never responds', async () => {
+  using cleanup = new DisposableStack()
+  const silent = createTcpServer((socket) => cleanup.defer(() => void socket.destroy()))
+  cleanup.defer(() => void silent.close())
+  await once(silent.listen(0, '127.0.0.1'), 'listening')
+
+  const config = loadConfig({
+    CASSANDRA_HOSTS: `127.0.0.1:${(silent.address() as AddressInfo).port}`,
+    STORAGE_WAIT_SECONDS: '0.5',
+    LOG_LEVEL: 'error',
+  })
+  await expect(createServer(config)).rejects.toThrow('within 0.5 s (no response)')
+})
+
+it('[CAS-43] a server waits if the schema has a quorum but the cluster secret has none', async () => {
+  await using keyspace = await emptyKeyspace()
+  await using cluster = new InProcessCluster(keyspace.env)
+  const read = Reflect.get(CassandraClusterValues.prototype, 'read')
+  let failures = 2
+  using spy = jest.spyOn(CassandraClusterValues.prototype, 'read')
+  spy.mockImplementation(async function (this: CassandraClusterValues, name) {
+    if (name !== 'secret' || failures === 0) return read.call(this, name)
+    failures -= 1
+    throw new cassandra.errors.ResponseError(
+      cassandra.types.responseErrorCodes.unavailableException,
+      'no quorum',
+    )
+  })
+
+  await cluster.addServer({ PLAYER_KEY: 'a-player-key-that-is-only-for-this-test' })
+  expect(failures).toBe(0)
+  await expect(cluster.createServer()).rejects.toThrow(/^this cluster requires authentication/)
 })

@@ -59,7 +59,7 @@ describe('TLS to Cassandra', () => {
     await store.close()
   })
 
-  /** Opens the store as a server does, which would wait forever if it took the error for an outage. */
+  /** Opens the store as a server does, which would keep waiting if it took the error for an outage. */
   const expectRejection = (tls: TlsOptions, message: RegExp) =>
     expect(keyspace.open({ contactPoints, tls, waitUntil: new AbortController().signal })).rejects.toThrow(
       message,

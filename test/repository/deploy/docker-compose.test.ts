@@ -131,6 +131,10 @@ describe('the Compose stack', () => {
     expect(Object.keys(readServices())).toEqual(['cassandra', 'main', 'eu', 'us'])
   })
 
+  it('[CAS-43] waits an hour for Cassandra', () => {
+    expect(main.environment['STORAGE_WAIT_SECONDS']).toBe('3600')
+  })
+
   it('runs Cassandra 5.0 as game-cassandra, reachable only from the host regardless of BIND', () => {
     expect(cassandra.image).toBe('cassandra:5.0')
     expect(cassandra.container_name).toBe('game-cassandra')

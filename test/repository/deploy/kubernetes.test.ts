@@ -217,7 +217,9 @@ describe.each(SERVERS)('$name in $site', ({ site, name }) => {
   })
 
   it('[CAS-43] is not restarted while it waits for Cassandra for an hour', () => {
-    const [{ startupProbe }] = readServer({ site, name }).template.spec.containers
+    const { template, config } = readServer({ site, name })
+    const [{ startupProbe }] = template.spec.containers
+    expect(config.storageWaitMs).toBe(3_600_000)
     expect(startupProbe.periodSeconds * startupProbe.failureThreshold).toBeGreaterThanOrEqual(3600)
   })
 

@@ -38,6 +38,10 @@ describe("a generated project's deployment", () => {
     expect(Number.parseInt(game.stop_grace_period) * 1000).toBeGreaterThan(longestStopMs(game.environment))
   })
 
+  it('[CAS-43] waits an hour for Cassandra', () => {
+    expect(game.environment['STORAGE_WAIT_SECONDS']).toBe('3600')
+  })
+
   it("[OPS-601] publishes the server's own ports only on localhost", () => {
     expect(game.ports).toEqual(['127.0.0.1:8080:8080', '127.0.0.1:7946:7946'])
   })

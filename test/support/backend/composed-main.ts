@@ -24,6 +24,7 @@ export const CONFIG: MainConfig = {
   allowedHosts: [],
   registerIntervalMs: 30_000,
   requestTimeoutMs: 5_000,
+  storageWaitMs: 15_000,
   shutdownTimeoutMs: 10_000,
   storage: { kind: 'embedded', dataDir: 'unused' },
   sessionSettings: DEFAULT_SESSION_SETTINGS,

@@ -112,6 +112,7 @@ async function connectTo(name: string, onDrop = (): unknown => undefined): Promi
       CASSANDRA_HOSTS: testHosts().join(),
       CASSANDRA_KEYSPACE: name,
       CASSANDRA_TIMEOUT_SECONDS: '60',
+      STORAGE_WAIT_SECONDS: '600',
     },
     open: (changed = {}) =>
       openCassandraSessionStore({ ...options, ...changed }, runtime, noStoreEvents, silentLogger),

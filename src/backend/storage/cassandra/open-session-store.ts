@@ -1,4 +1,4 @@
-import type cassandra from 'cassandra-driver'
+import cassandra from 'cassandra-driver'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { StoreEvents } from '../../sessions/ports.ts'
@@ -61,6 +61,7 @@ export async function openCassandraSessionStore(
   }
   const levels = consistencyLevels(options, () => localCommit.isSafe())
   const { settings, clusterValues } = sharedValues(client, options)
+  const schema = new Schema(client, options, levels, runtime, log)
   let pendingSteps: readonly SchemaStep[]
   try {
     // Check the cluster before migrating, because the migration cannot finish if the replication does not match the
@@ -68,7 +69,6 @@ export async function openCassandraSessionStore(
     const cluster = await describeCluster(client, options, runtime)
     logClusterFindings(cluster, log)
     if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
-    const schema = new Schema(client, options, levels, runtime, log)
     pendingSteps = await schema.prepare(() => initSettings(settings, options))
     const dataCenters = client.hosts.values().map((host) => host.datacenter)
     checkSerialLevel(options, replicaDataCenters((await schema.replication()) ?? {}, dataCenters))
@@ -97,6 +97,8 @@ export async function openCassandraSessionStore(
     serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
     players,
     matches: new CassandraMatchStore({ client, keyspace, levels, runtime }),
+    retryAtStartup: <T>(work: () => Promise<T>) =>
+      schema.retry(work, (error) => error instanceof cassandra.errors.DriverError),
     recordVersion: () => new KeyspaceVersion(client, keyspace, levels).record(),
     pendingSchemaSteps: pendingSteps.map(({ step, name }) => `${step} (${name})`),
     nodes() {

@@ -39,7 +39,7 @@ export interface CassandraOptions {
   readonly timeoutMs?: number
   /** How long to wait for Cassandra at startup. */
   readonly connectTimeoutMs?: number
-  /** If set, startup does not time out while Cassandra is down. It keeps waiting until this signal aborts. */
+  /** Ends a server's wait for Cassandra, whether it is waiting for a connection or for nodes that are down. */
   readonly waitUntil?: AbortSignal | undefined
   /** The preferred data center. Defaults to the data center of the first contact point that responds. */
   readonly localDataCenter?: string

@@ -8,6 +8,7 @@ it('[CAS-43] a server waits while Cassandra accepts connections but has no quoru
   const cassandra = cleanup.adopt(await ownCassandra({ nodes: 2 }), (cluster) => cluster.stop())
   await using servers = new ProcessCluster({
     STORAGE: 'cassandra',
+    STORAGE_WAIT_SECONDS: '600',
     CASSANDRA_HOSTS: cassandra.hosts.join(),
     CASSANDRA_REPLICATION: 'SimpleStrategy:2',
   })
@@ -17,6 +18,10 @@ it('[CAS-43] a server waits while Cassandra accepts connections but has no quoru
   const server = await servers.spawnServer()
   await eventually('the server waits', () => server.log().includes('waiting for Cassandra'))
   expect(server.log()).toContain('nodetool status reports as down')
+
+  const impatient = await servers.spawnServer({ STORAGE_WAIT_SECONDS: '15' })
+  expect(await impatient.exited).toBe(1)
+  expect(impatient.log()).toContain('Cassandra was not ready within STORAGE_WAIT_SECONDS')
 
   await cassandra.nodes[1]?.start()
   await server.waitUntilReady()

@@ -124,3 +124,16 @@ it('[CFG-3] loadConfig does not read process.env, print output or exit', async (
   })
   expect(output).toEqual({ stdout: '0.0.0.0\n', stderr: '' })
 })
+
+describe('gamemesh serve without Cassandra', () => {
+  it('[CAS-43] reports the address and the remedy in one line, and exits with status 1', async () => {
+    const { status, stderr } = await serveInChild({
+      CASSANDRA_HOSTS: '127.0.0.1:1',
+      STORAGE_WAIT_SECONDS: '0.1',
+    })
+    expect(stderr).toMatch(
+      /^gamemesh: could not connect to Cassandra at 127.0.0.1:1 within 0.1 s .*STORAGE_WAIT_SECONDS\n$/,
+    )
+    expect(status).toBe(1)
+  })
+})

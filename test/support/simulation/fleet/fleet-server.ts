@@ -317,6 +317,7 @@ const COMMON_CONFIG = {
   allowedHosts: [],
   registerIntervalMs: 2_000,
   requestTimeoutMs: 5_000,
+  storageWaitMs: 15_000,
   shutdownTimeoutMs: 5_000,
   storage: { kind: 'embedded', dataDir: 'virtual' },
   placementPolicy: 'round-robin',

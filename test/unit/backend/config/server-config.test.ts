@@ -17,6 +17,7 @@ describe('server configuration', () => {
         registerIntervalMs: 30_000,
         requestTimeoutMs: 5_000,
         shutdownTimeoutMs: 10_000,
+        storageWaitMs: 15_000,
         storage: {
           kind: 'cassandra',
           contactPoints: ['localhost:9042'],
@@ -58,6 +59,7 @@ describe('server configuration', () => {
       REGISTER_INTERVAL_SECONDS: '0.5',
       REQUEST_TIMEOUT_SECONDS: '3',
       SHUTDOWN_TIMEOUT_SECONDS: '20',
+      STORAGE_WAIT_SECONDS: '90',
       ACTIVE_SESSION_POLICY: 'Replace',
       SESSION_TTL_SECONDS: '90.5',
       SESSION_RETENTION_DAYS: '0.5',
@@ -101,6 +103,7 @@ describe('server configuration', () => {
       registerIntervalMs: 500,
       requestTimeoutMs: 3_000,
       shutdownTimeoutMs: 20_000,
+      storageWaitMs: 90_000,
       storage: {
         kind: 'cassandra',
         contactPoints: ['a:9042', 'b:9043', '[::1]:9042'],

@@ -31,7 +31,7 @@ export interface Connection {
 }
 
 /**
- * Connects to Cassandra, retrying until `waitUntil` aborts or, without it, until the connect timeout expires. Rejects
+ * Connects to Cassandra, retrying until `waitUntil` aborts or the connect timeout expires. Rejects
  * immediately on a permanent error, such as invalid credentials.
  */
 export async function connect(options: CassandraOptions, runtime: Runtime, log: Logger): Promise<Connection> {
@@ -46,14 +46,11 @@ export async function connect(options: CassandraOptions, runtime: Runtime, log: 
     : 'start Cassandra or check CASSANDRA_HOSTS'
   let reason = 'no response'
   try {
-    while (!signal.aborted) {
+    while (!signal.aborted && !deadline.expired) {
       const localDataCenter =
         options.localDataCenter ?? (await detectDataCenter(options, sslOptions, runtime, log))
       const policy = new LocalFirstPolicy(localDataCenter, runtime)
-      const attempt = runtime.deadline(waitUntil ? timeoutMs : deadline.remainingMs())
-      const connectResult = await open(options, sslOptions, policy, attempt, log).finally(() =>
-        attempt.dispose(),
-      )
+      const connectResult = await open(options, sslOptions, policy, deadline, log)
       if ('connection' in connectResult) return connectResult.connection
       reason = connectResult.reason ?? reason
       await backOff({ hosts, reason, remedy })
@@ -61,9 +58,9 @@ export async function connect(options: CassandraOptions, runtime: Runtime, log: 
   } finally {
     deadline.dispose()
   }
-  waitUntil?.throwIfAborted()
+  const hint = waitUntil ? '; to wait longer, raise STORAGE_WAIT_SECONDS' : ''
   throw new CassandraStartError(
-    `could not connect to Cassandra at ${hosts} within ${timeoutMs / 1000} s (${reason}); ${remedy}`,
+    `could not connect to Cassandra at ${hosts} within ${timeoutMs / 1000} s (${reason}); ${remedy}${hint}`,
   )
 }
 

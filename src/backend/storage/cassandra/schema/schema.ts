@@ -76,7 +76,7 @@ export class Schema {
    * pending because of `skipSchemaUpgrade`.
    */
   prepare(afterMigration: () => Promise<void> = async () => {}): Promise<readonly SchemaStep[]> {
-    return this.#retry(async () => {
+    return this.retry(async () => {
       const skipped = await this.#migrate({ isImport: false })
       await afterMigration()
       return skipped
@@ -85,32 +85,36 @@ export class Schema {
 
   /** Does not record the steps, so a new keyspace keeps servers out until `recordAllSteps`. */
   async prepareImport(): Promise<void> {
-    await this.#retry(() => this.#migrate({ isImport: true }))
+    await this.retry(() => this.#migrate({ isImport: true }))
   }
 
   /** Writes to every replica, so that a server at any site can start after the import. */
   recordAllSteps(): Promise<void> {
-    return this.#retry(() => this.#recordSteps(this.#steps, types.consistencies.all))
+    return this.retry(() => this.#recordSteps(this.#steps, types.consistencies.all))
   }
 
-  async #retry<T>(work: () => Promise<T>): Promise<T> {
+  /** Retries idempotent startup work. A server also waits for the nodes that are down, until `waitUntil` aborts. */
+  async retry<T>(work: () => Promise<T>, canRetry = (_error: unknown) => true): Promise<T> {
     const runtime = this.#runtime
     const { waitUntil } = this.#options
     const backOff = waitUntil && createStartupBackoff(runtime, this.#log, waitUntil)
     let startedAtMs = runtime.monotonicNowMs()
     for (;;) {
-      waitUntil?.throwIfAborted()
       try {
         return await work()
       } catch (error) {
         this.#throwIfFatal(error)
+        if (!canRetry(error)) throw error
         const reason = describeError(error)
         // If every node is up, a lasting failure has a cause that waiting cannot fix, such as the wrong replication.
         if (backOff && this.#client.hosts.values().some((host) => !host.isUp())) {
-          await backOff({
-            reason,
-            remedy: 'start the nodes that nodetool status reports as down, or check CASSANDRA_REPLICATION',
-          })
+          const remedy =
+            'start the nodes that nodetool status reports as down, or check CASSANDRA_REPLICATION'
+          await backOff({ reason, remedy })
+          if (waitUntil.aborted)
+            throw new CassandraStartError(
+              `Cassandra was not ready within STORAGE_WAIT_SECONDS (${reason}); ${remedy}`,
+            )
           startedAtMs = runtime.monotonicNowMs()
           continue
         }
