@@ -26,6 +26,7 @@ import type { StoreEvents } from '../sessions/ports.ts'
 import { readGeneration } from '../storage/generation.ts'
 import { markImportAsUsed, rejectUnfinishedImport } from '../storage/transfer.ts'
 import { linkToSupervisor } from './supervisor-link.ts'
+import { TOKEN_KEY_NAME, watchTokenKey } from './token-key.ts'
 import { createMetrics } from '../telemetry/metrics.ts'
 import type { Tracing } from '../telemetry/tracing.ts'
 import type { ComposeDeps } from '../wiring/deps.ts'
@@ -74,13 +75,13 @@ export async function openServices(
     await store.recordVersion()
     return {
       generation: await readGeneration(values),
-      // Unlike the cluster secret, this key is never renewed, because running matches depend on it.
-      tokenKey: await openValue(values, 'server_token_key', generateSecret()),
+      tokenKey: await openValue(values, TOKEN_KEY_NAME, generateSecret()),
       ...(await openAccess(config, { values, client, runtime, log, lifecycle, reportDiscard })),
     }
   }
   const { generation, tokenKey, secret, ...access } = await (store.retryAtStartup?.(loadValues) ??
     loadValues())
+  lifecycle.opened('token key', watchTokenKey(values, tokenKey, runtime))
   const { queues = new Map(), webhookSecrets = [] } = config.getSecrets()
   const webhookClient = new HttpWebhookClient(webhookSecrets)
   const blockedTime = new BlockedTime()
