@@ -50,7 +50,7 @@ function summaryLines(summary: FleetSummary, options: FleetOptions, elapsedSecon
   ]
 }
 
-function formatCounts(counts: Counts, kinds: readonly string[]): string {
+export function formatCounts(counts: Counts, kinds: readonly string[]): string {
   const occurred = kinds.filter((kind) => counts[kind]).length
   const formatted = Object.entries(counts).map(([kind, times]) => `${kind} ${times}`)
   return `${occurred} of ${kinds.length} kinds: ${formatted.join(', ') || 'none'}`

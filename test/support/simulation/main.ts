@@ -12,6 +12,7 @@ import { JSON_FLAG } from '../../../src/cli/sim/output.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../../src/cli/terminal.ts'
 import { checkExamples, examplesTable, isAsExpected } from '../maelstrom/checkers/examples.ts'
 import { checkFleet } from './fleet-command.ts'
+import { checkLiveness } from './liveness-command.ts'
 import { findPlantedBugs } from './planted-command.ts'
 
 /** The search for a planted bug gives up after this many seeds. */
@@ -25,6 +26,19 @@ const FLEET = {
   description: "Checks the whole backend's invariants under random faults.",
   rejectsRepeats: true,
   flags: { ...CHECK_FLAGS, ...SECONDS_FLAG },
+} satisfies Command
+const LIVENESS = {
+  name: 'liveness',
+  description: 'Checks that players keep playing while some servers have faults that never end.',
+  rejectsRepeats: true,
+  flags: {
+    ...CHECK_FLAGS,
+    fault: {
+      description: 'inject only the faults whose name contains this string',
+      parse: String,
+      placeholder: 'STRING',
+    },
+  },
 } satisfies Command
 const PLANTED = {
   name: 'planted',
@@ -47,6 +61,11 @@ ${FLEET.description}
 
 ${flagLines(FLEET.flags)}
 
+npm run test:simulation -- liveness [flags]
+${LIVENESS.description}
+
+${flagLines(LIVENESS.flags)}
+
 npm run test:simulation -- planted [flags]
 ${PLANTED.description}
 
@@ -64,6 +83,10 @@ async function run(argv: readonly string[]): Promise<number> {
     const examples = checkExamples()
     process.stdout.write(examplesTable(examples))
     return examples.every(isAsExpected) ? EXIT_OK : EXIT_FAILED
+  }
+  if (argv[0] === 'liveness') {
+    const { flags } = readCommandLine(LIVENESS, argv.slice(1))
+    return checkLiveness({ ...checkOptions(flags), fault: flags.fault })
   }
   if (argv[0] === 'planted') {
     const { flags } = readCommandLine(PLANTED, argv.slice(1))

@@ -17,6 +17,7 @@ import {
   WRITE_FAULTS,
 } from './database/faults.ts'
 import { type Consistency, DATA_CENTERS, type DataCenter } from './database/sites.ts'
+import type { PlannedServer } from './liveness/planned-server.ts'
 
 /** Faults that affect processes, clocks, links or the whole database. */
 export const WORLD_FAULTS = [
@@ -100,6 +101,8 @@ export interface FleetPlan {
   readonly asyncMatches?: AsyncPlan
   /** Set if this run tests tasks. It says what happens when the faults end. */
   readonly taskEnding?: TaskEnding
+  /** Set if this run tests liveness. It then has only these servers and their faults. */
+  readonly liveness?: readonly PlannedServer[]
 }
 
 export interface AsyncPlan {

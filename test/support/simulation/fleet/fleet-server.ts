@@ -30,6 +30,7 @@ import { SimPlayerTables } from './database/sim-players.ts'
 import type { DataCenter } from './database/sites.ts'
 import { Coordinator } from './database/coordinator.ts'
 import { SimTables } from './database/sim-tables.ts'
+import { StoreLink } from './database/store-link.ts'
 import type { FleetWorld } from './fleet-world.ts'
 
 interface ServerLocation {
@@ -84,6 +85,10 @@ interface Running {
   isStopping: boolean
 }
 
+export function serverOrigin(name: string): string {
+  return `http://${name}:${PORT}`
+}
+
 /** Returns two main servers, followed by the plan's regional servers. */
 export function createServers(world: FleetWorld, sabotage: Sabotage, studio = NO_STUDIO): FleetServer[] {
   const create = (location: ServerLocation) => new FleetServer(world, location, sabotage, studio)
@@ -99,6 +104,7 @@ export class FleetServer {
   readonly name: string
   readonly origin: string
   readonly clock: SimClock
+  readonly storeLink = new StoreLink()
   readonly #world: FleetWorld
   readonly #location: ServerLocation
   readonly #sabotage: Sabotage
@@ -113,7 +119,7 @@ export class FleetServer {
 
   constructor(world: FleetWorld, location: ServerLocation, sabotage: Sabotage, studio: Studio) {
     this.name = location.name
-    this.origin = `http://${location.name}:${PORT}`
+    this.origin = serverOrigin(location.name)
     this.#world = world
     this.#location = location
     this.#sabotage = sabotage
@@ -216,6 +222,7 @@ export class FleetServer {
       scheduler,
       simProcess,
       dc,
+      link: this.storeLink,
       consistency: plan.consistency,
       random,
       crashes,
@@ -237,7 +244,11 @@ export class FleetServer {
     const client = network.client(simProcess)
     const address = `${this.name}:${MESH_PORT}`
     const { mesh, registry: table } = this.#world
-    const registry = new SimServerRegistry({ table, scheduler, health, dc, simProcess })
+    const registry = new SimServerRegistry({
+      ...connection,
+      table,
+      ...(plan.liveness && { writerClock: this.clock }),
+    })
     const playerTables = new SimPlayerTables(
       this.#world.players,
       plan.consistency,

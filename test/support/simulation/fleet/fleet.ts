@@ -11,6 +11,7 @@ import { createServers, type FleetServer, type Sabotage } from './fleet-server.t
 import { type FleetResult, FleetWorld } from './fleet-world.ts'
 import { checkHistory } from './history/check-history.ts'
 import type { Operation } from './history/history.ts'
+import { LivenessFleet } from './liveness/liveness-fleet.ts'
 import { LogFleet } from './log/log-fleet.ts'
 import { MatchFleet } from './matches/match-fleet.ts'
 import { TaskFleet } from './tasks/task-fleet.ts'
@@ -94,6 +95,7 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
 
 function createFleet(world: FleetWorld, sabotage: Sabotage) {
   const { taskEnding, asyncMatches, testsLog, delays, serverFailure, totalOutages, matches } = world.plan
+  if (world.plan.liveness) return new LivenessFleet(world, world.plan.liveness, sabotage)
   if (taskEnding) return new TaskFleet(world, taskEnding, sabotage)
   if (asyncMatches) return new AsyncFleet(world, asyncMatches, sabotage)
   if (testsLog) return new LogFleet(world, sabotage)

@@ -17,6 +17,9 @@ interface Listening {
 export class MeshLinks {
   /** Called with each frame that reaches a server. */
   onFrame: ((from: string, to: string, frame: Uint8Array) => void) | undefined
+  /** The hosts that receive no frames, and those whose frames are lost. Their HTTP traffic is unaffected. */
+  readonly blockedInbound = new Set<string>()
+  readonly blockedOutbound = new Set<string>()
   readonly #listening = new Map<string, Listening>()
   readonly #scheduler: Scheduler
   readonly #links: Links
@@ -92,7 +95,10 @@ export class MeshLinks {
 
   /** A lost frame models a connection that breaks while the frame is in flight. */
   #travel(from: string, to: string, arrive: () => void): void {
-    const ms = this.#links.travelMs(parseAddress(from).host, parseAddress(to).host, this.#random)
+    const [sender, receiver] = [parseAddress(from).host, parseAddress(to).host]
+    if (this.blockedOutbound.has(sender) || this.blockedInbound.has(receiver)) return
+
+    const ms = this.#links.travelMs(sender, receiver, this.#random)
     if (ms !== undefined) this.#scheduler.after(ms, arrive)
   }
 }

@@ -14,6 +14,7 @@ export type FleetRule =
   | LogRule
   | AsyncRule
   | TaskRule
+  | LivenessRule
 
 type RecoveryRule =
   | 'a client request never completed'
@@ -134,6 +135,24 @@ type TaskRule =
   | 'a task was answered twice'
   | 'an answer was applied to another task'
   | 'a pending task was never answered'
+
+type LivenessRule =
+  | 'a session did not start in time'
+  | 'a main server without the store did not forward a start'
+  | 'strangers were not matched in time'
+  | 'a move was not accepted in time'
+  | 'a player did not see a turn in time'
+  | 'a live timer fired late'
+  | 'an asynchronous deadline fired late'
+  | 'a task was not answered in time'
+  | 'a turn was not notified in time'
+  | 'a result was not delivered in time'
+  | "a connected player's session ended"
+  | 'a match was cut short'
+  | 'a timer fired early'
+  | 'a prompt player lost a turn'
+  | 'a healthy server was not ready'
+  | 'a server did not recover from a clock jump'
 
 type MatchRule =
   | 'a write of a row expires before an earlier one'

@@ -23,6 +23,7 @@ import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { LOBBY_BUGS } from './lobby-bugs.ts'
 import { LOG_BUGS } from './log-bugs.ts'
+import { LIVENESS_BUGS } from './liveness-bugs.ts'
 import { TASK_BUGS } from './task-bugs.ts'
 import { MATCH_BUGS } from './match-bugs.ts'
 import { RELOCATION_BUGS } from './relocation-bugs.ts'
@@ -329,5 +330,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...LOBBY_BUGS,
   ...LOG_BUGS,
   ...TASK_BUGS,
+  ...LIVENESS_BUGS,
   ...ASYNC_BUGS,
 ]

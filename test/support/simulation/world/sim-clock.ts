@@ -32,10 +32,7 @@ export class SimClock {
     this.#wasSet = true
   }
 
-  /**
-   * Advances the clock. Call this method only while the machine is off, because a running process would see a clock
-   * jump.
-   */
+  /** Moves the clock for good, so a reboot does not correct it. A running process sees a clock jump. */
   skip(ms: number): void {
     this.#offsetMs += ms
   }

@@ -17,6 +17,7 @@ import {
 } from './faults.ts'
 import type { ReadView } from './sim-database.ts'
 import { type Consistency, type DataCenter, deliveryTimes, hintedDeliveryTimes } from './sites.ts'
+import type { StatementKind, StoreLink } from './store-link.ts'
 import { type Delivery, nowhere } from './user-partition.ts'
 
 const FASTEST_MS = 0.3
@@ -49,6 +50,7 @@ export interface CoordinatorDeps {
   readonly random: RandomStream
   readonly crashes: CrashPlan
   readonly injectedFaults: Tally
+  readonly link?: StoreLink
   readonly trace?: Trace
 }
 
@@ -64,7 +66,7 @@ export class Coordinator {
   }
 
   read<T>(name: StatementName, consistency: Consistency, evaluate: (view: ReadView) => T): Promise<T> {
-    return this.#send(name, (resolve, reject) => {
+    return this.#send(name, 'read', (resolve, reject) => {
       const { random, health, dc, injectedFaults, scheduler, trace, simProcess } = this.#deps
       const isOut = health.out.has(dc)
       const fault = isOut ? 'fails' : drawFault(random, health.faults.reads, READ_FAULTS)
@@ -94,7 +96,7 @@ export class Coordinator {
     rows: readonly RowWrite[],
     timestampUs: number,
   ): Promise<void> {
-    return this.#send(name, (resolve, reject) => {
+    return this.#send(name, 'write', (resolve, reject) => {
       const { random, health, dc, trace, simProcess, scheduler, injectedFaults } = this.#deps
       const isOut = health.out.has(dc)
       const faults = rows.map((): WriteFault | undefined =>
@@ -117,7 +119,7 @@ export class Coordinator {
 
   /** Runs a Paxos round on a majority of all replicas, and commits it at the consistency level `commit`. */
   decide(name: StatementName, commit: Consistency, round: PaxosRound): Promise<DecisionOutcome> {
-    return this.#send(name, (resolve) => {
+    const run = (resolve: (outcome: DecisionOutcome) => void) => {
       const { random, health, dc, injectedFaults, trace, simProcess } = this.#deps
       const isOut = health.out.has(dc)
       const outage = () => (random.next() < 0.5 ? 'not sent' : 'timed out and not applied')
@@ -125,20 +127,25 @@ export class Coordinator {
       if (fault) injectedFaults.add(isOut ? 'statement during an outage' : `decision ${fault}`)
       trace?.add(simProcess.name, `${name} ${fault ?? ''} ${round.description}`)
       this.#runPaxos(round, commit, fault, resolve)
-    })
+    }
+    return this.#send(name, 'conditional write', run, blockedDecision)
   }
 
   /** Sends a statement. If the process crashes just before or just after sending, the promise never settles. */
   #send<T>(
     name: StatementName,
+    kind: StatementKind,
     run: (resolve: (value: T) => void, reject: (error: unknown) => void) => void,
+    fail?: (hasTimedOut: boolean) => T,
   ): Promise<T> {
-    const { simProcess, crashes, health } = this.#deps
-    return new Promise((resolve, reject) => {
-      if (!simProcess.isAlive || crashes.pass(simProcess, 'before', name)) return
-      health.admit(() => run(resolve, reject))
-      if (simProcess.isAlive) crashes.pass(simProcess, 'after', name)
-    })
+    const { simProcess, crashes, health, link } = this.#deps
+    const statement = () =>
+      new Promise<T>((resolve, reject) => {
+        if (!simProcess.isAlive || crashes.pass(simProcess, 'before', name)) return
+        health.admit(() => run(resolve, reject))
+        if (simProcess.isAlive) crashes.pass(simProcess, 'after', name)
+      })
+    return link ? link.send(simProcess, kind, statement, fail) : statement()
   }
 
   #runPaxos(
@@ -237,6 +244,10 @@ export class Coordinator {
   #timeoutMs(): number {
     return between(this.#deps.random, SOONEST_TIMEOUT_MS, LATEST_TIMEOUT_MS)
   }
+}
+
+function blockedDecision(hasTimedOut: boolean): DecisionOutcome {
+  return { kind: hasTimedOut ? 'unknown' : 'not-sent', reason: 'no database node is reachable' }
 }
 
 function unavailable(isOut: boolean): StoreUnavailableError {

@@ -9,12 +9,15 @@ import {
   type ServerLease,
 } from '../../../../../src/backend/regions/discovery/server-registry.ts'
 import type { Scheduler } from '../../../../../src/lab/simulator/world/scheduler.ts'
+import type { SimClock } from '../../world/sim-clock.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import type { DatabaseHealth } from './faults.ts'
 import type { DataCenter } from './sites.ts'
+import type { StatementKind, StoreLink } from './store-link.ts'
 
 interface TimedRow extends RegistryRow {
   readonly endsAtMs: number
+  readonly timestampMs: number
   /** True if the lease has ever expired, or if the server was slow to acquire its first lease. */
   readonly hadGap: boolean
 }
@@ -65,11 +68,15 @@ export function runStatement<T>(
 
 interface SimRegistryDeps extends StatementDeps {
   readonly table: RegistryTable
+  readonly link?: StoreLink
+  /** If set, the timestamps of lease renewals come from this clock, as the driver's do, and not from the store's. */
+  readonly writerClock?: Pick<SimClock, 'wallMs'>
 }
 
 /** One server's connection to the registry. Calls fail while the server cannot reach a quorum. */
 export class SimServerRegistry implements ServerRegistry {
   readonly #deps: SimRegistryDeps
+  #lastTimestampMs = 0
 
   constructor(deps: SimRegistryDeps) {
     this.#deps = deps
@@ -77,30 +84,38 @@ export class SimServerRegistry implements ServerRegistry {
 
   renewLease(server: ServerLease, forMs: number): Promise<void> {
     const last = toLastRenewalRow(server)
-    return this.#statement((nowMs) => {
-      this.#put(toLeaseRow(server), nowMs, nowMs + forMs)
-      if (last) this.#put(last, nowMs, Infinity)
+    // The driver's timestamps never decrease within one process.
+    const timestampMs = Math.max(this.#lastTimestampMs, this.#deps.writerClock?.wallMs() ?? 0)
+    this.#lastTimestampMs = timestampMs
+    return this.#statement('write', (nowMs) => {
+      this.#put(toLeaseRow(server), nowMs, nowMs + forMs, timestampMs)
+      if (last) this.#put(last, nowMs, Infinity, timestampMs)
     })
   }
 
   read(): Promise<RegistryContent> {
-    return this.#statement((nowMs) =>
+    return this.#statement('read', (nowMs) =>
       parseRegistryRows([...this.#deps.table.values()].filter(({ endsAtMs }) => endsAtMs > nowMs)),
     )
   }
 
   put(row: RegistryRow): Promise<void> {
-    return this.#statement((nowMs) => this.#put(row, nowMs, Infinity))
+    return this.#statement('conditional write', (nowMs) => this.#put(row, nowMs, Infinity))
   }
 
-  #put(row: RegistryRow, nowMs: number, endsAtMs: number): void {
+  #put(row: RegistryRow, nowMs: number, endsAtMs: number, timestampMs = 0): void {
     const { table } = this.#deps
     const before = table.get(row.name)
+    // Even an expired row hides the writes that have lower timestamps.
+    if (before && before.timestampMs > timestampMs) return
+
     const hadGap = before ? before.hadGap || before.endsAtMs <= nowMs : nowMs > FIRST_LEASE_MS
-    table.set(row.name, { ...row, endsAtMs, hadGap })
+    table.set(row.name, { ...row, endsAtMs, timestampMs, hadGap })
   }
 
-  #statement<T>(execute: (nowMs: number) => T): Promise<T> {
-    return runStatement(this.#deps, execute)
+  #statement<T>(kind: StatementKind, execute: (nowMs: number) => T): Promise<T> {
+    const { link, simProcess } = this.#deps
+    const statement = () => runStatement(this.#deps, execute)
+    return link ? link.send(simProcess, kind, statement) : statement()
   }
 }

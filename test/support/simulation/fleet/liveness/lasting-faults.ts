@@ -1,0 +1,77 @@
+import { STATEMENT_KINDS, type StatementKind } from '../database/store-link.ts'
+import type { FleetServer } from '../fleet-server.ts'
+import type { FleetWorld } from '../fleet-world.ts'
+import type { FaultName, PlannedFault } from './planned-server.ts'
+
+const RESTART_MS = 500
+
+/** Starts the server, and schedules its fault. */
+export function startWithFault(world: FleetWorld, server: FleetServer, fault: PlannedFault): void {
+  const { scheduler, trace } = world
+  const { name, onset, atMs, downMs, upMs } = fault
+  const setFault = faultSwitches(world, server, fault)[name]
+
+  const turnOn = () => {
+    trace.add('world', `the fault of ${server.name} is on`)
+    setFault(true)
+    if (downMs !== undefined) scheduler.after(downMs, turnOff)
+  }
+  const turnOff = () => {
+    trace.add('world', `the fault of ${server.name} is off`)
+    setFault(false)
+    if (upMs !== undefined) scheduler.after(upMs, turnOn)
+  }
+
+  if (onset !== 'from boot') server.start()
+  if (onset === 'from a restart') scheduler.at(atMs - RESTART_MS, () => server.powerOff())
+  scheduler.at(atMs, () => {
+    world.fault(name, server.name)
+    turnOn()
+    if (onset !== 'while running') server.start()
+  })
+}
+
+/** Each function turns a fault on or off, from outside the server's code. */
+function faultSwitches(
+  { mesh, scheduler }: FleetWorld,
+  server: FleetServer,
+  { isSilent = false, latencyMs = 0, offsetMs = 0 }: PlannedFault,
+): Record<FaultName, (isOn: boolean) => void> {
+  const { storeLink, clock, name } = server
+
+  const blockStore = (kinds: readonly StatementKind[]) => (isOn: boolean) => {
+    storeLink.blocked = isOn ? kinds : []
+    storeLink.isSilent = isSilent
+  }
+  const blockMesh = (directions: readonly Set<string>[]) => (isOn: boolean) => {
+    for (const hosts of directions) {
+      if (isOn) hosts.add(name)
+      else hosts.delete(name)
+    }
+  }
+  // A restart would undo `jump`, but not `skip`.
+  const shiftClock = (isOn: boolean) => clock.skip(isOn ? offsetMs : -offsetMs)
+
+  return {
+    dead: () => server.lose(),
+    'no store': blockStore(STATEMENT_KINDS),
+    'no writes': blockStore(['write', 'conditional write']),
+    'no conditional writes': blockStore(['conditional write']),
+    'slow store': () => (storeLink.latencyMs = latencyMs),
+    'flapping store': blockStore(STATEMENT_KINDS),
+    'mostly paused': (isOn) => (isOn ? server.simProcess?.pause() : server.simProcess?.resume()),
+    'no mesh': blockMesh([mesh.blockedInbound, mesh.blockedOutbound]),
+    'no inbound mesh': blockMesh([mesh.blockedInbound]),
+    'no outbound mesh': blockMesh([mesh.blockedOutbound]),
+    'flapping mesh': blockMesh([mesh.blockedInbound, mesh.blockedOutbound]),
+    'clock ahead': shiftClock,
+    'clock behind': shiftClock,
+    'clock jump reversed': shiftClock,
+    'clock corrected by a restart': (isOn) => {
+      shiftClock(isOn)
+      if (isOn) return
+      server.powerOff()
+      scheduler.after(RESTART_MS, () => server.start())
+    },
+  }
+}

@@ -1,0 +1,173 @@
+import { between, integerBelow, type RandomStream } from '../../../../../src/base/rng.ts'
+import { directRules } from '../../../direct-rules.ts'
+import { testQueues } from '../../../memory-matches.ts'
+import { pick } from '../fleet-plan.ts'
+import { FleetServer, NO_STUDIO, type Sabotage, serverOrigin, type Studio } from '../fleet-server.ts'
+import { type FleetResult, type FleetWorld, matchResult } from '../fleet-world.ts'
+import { FailoverClient } from './failover-client.ts'
+import { startWithFault } from './lasting-faults.ts'
+import { type Game, LivenessHistory, type Role } from './liveness-history.ts'
+import { LivenessPlayer, type PlayerOptions } from './liveness-player.ts'
+import { type Action, LIVENESS_RULES } from './liveness-rules.ts'
+import {
+  CORRECTED_FAULTS,
+  describeServers,
+  hasFault,
+  MESH_FAULTS,
+  type PlannedServer,
+} from './planned-server.ts'
+
+const STARTUP_MS = 6_000
+/** New players arrive until well after the last fault has begun, and a failed server's lease has expired. */
+const LAST_ARRIVAL_MS = 75_000
+const ARRIVAL_INTERVAL_MS = 5_000
+/** A server counts as healthy this long after its clock was corrected. */
+const RECOVERY_MS = 20_000
+const LONGEST_TASK_MS = 2_000
+const MAX_MOVES = 5
+
+/** Keeps starting games at the healthy servers, while the faults of the other servers never end. */
+export class LivenessFleet {
+  readonly #world: FleetWorld
+  readonly #servers: readonly PlannedServer[]
+  readonly #sabotage: Sabotage
+  readonly #random: RandomStream
+  readonly #history: LivenessHistory
+  readonly #prober: FailoverClient<never>
+
+  constructor(world: FleetWorld, servers: readonly PlannedServer[], sabotage: Sabotage) {
+    this.#world = world
+    this.#servers = servers
+    this.#sabotage = sabotage
+    this.#random = world.random('games')
+    this.#history = new LivenessHistory(
+      world,
+      servers.flatMap(({ fault }) => fault ?? []),
+    )
+    this.#prober = new FailoverClient(world, 'prober', [])
+  }
+
+  async run(): Promise<FleetResult> {
+    const { scheduler, trace } = this.#world
+    const history = this.#history
+    trace.add('world', describeServers(this.#servers))
+    this.#startServers()
+    await scheduler.runUntil(STARTUP_MS)
+
+    // These players only stay connected, for longer than a session's TTL.
+    for (const { name } of this.#healthy)
+      void this.#player({ userId: `idle-at-${name}`, origins: [serverOrigin(name)] }).connect()
+
+    for (let round = 1; scheduler.nowMs < LAST_ARRIVAL_MS || history.hasOpenDuties; round++) {
+      if (scheduler.nowMs < LAST_ARRIVAL_MS) {
+        void this.#playGame(round)
+        this.#startThroughMains(round)
+      }
+      for (const server of this.#healthy) void this.#probe(server)
+      await scheduler.runUntil(scheduler.nowMs + between(this.#random, 0.5, 1.5) * ARRIVAL_INTERVAL_MS)
+      history.checkLimits()
+    }
+
+    const fulfilled = history.fulfilled.counts()
+    return matchResult(fulfilled['move'] ?? 0, history.violations, fulfilled)
+  }
+
+  /** The servers that are healthy now, and stay healthy. */
+  get #healthy(): PlannedServer[] {
+    return this.#servers.filter((server) => {
+      if (!server.fault) return true
+      const { atMs, downMs = 0 } = server.fault
+      return hasFault(server, CORRECTED_FAULTS) && this.#world.scheduler.nowMs >= atMs + downMs + RECOVERY_MS
+    })
+  }
+
+  #startServers(): void {
+    const studio = this.#studio()
+    for (const { fault, ...location } of this.#servers) {
+      const main = location.region !== 'main' && { mainUrl: serverOrigin('main') }
+      const server = new FleetServer(this.#world, { ...location, ...main }, this.#sabotage, studio)
+      if (fault) startWithFault(this.#world, server, fault)
+      else server.start()
+    }
+  }
+
+  #studio(): Studio {
+    const queue = { rules: directRules(LIVENESS_RULES), webhook: 'http://studio' }
+    return {
+      ...NO_STUDIO,
+      queues: testQueues({ ...queue, name: 'live' }, { ...queue, name: 'async', isAsync: true }),
+      webhooks: (simProcess) => ({
+        send: async (_url, _id, body) => {
+          this.#world.trace.add(simProcess.name, `calls the webhook ${body}`)
+          this.#history.recordWebhook(JSON.parse(body))
+        },
+      }),
+      onTask: (runtime) => async (): Promise<Action> => {
+        await runtime.sleep(between(runtime.random('hook'), 0, LONGEST_TASK_MS))
+        return { sentAtMs: this.#world.scheduler.nowMs }
+      },
+    }
+  }
+
+  async #playGame(round: number): Promise<void> {
+    const random = this.#random
+    const healthy = this.#healthy.map(({ name }) => name)
+    const home = pick(random, healthy)
+    const away = pick(random, healthy.length > 1 ? healthy.filter((name) => name !== home) : healthy)
+    const role = pick(random, this.#opponentRoles())
+    const faulty = this.#servers.filter(({ fault }) => fault)
+    const visited = role === 'settled' ? away : pick(random, faulty).name
+
+    const game: Game = {
+      name: `game${round}`,
+      queue: pick(random, ['live', 'live', 'async'] as const),
+      userIds: [`${round}a-settled-at-${home}`, `${round}b-${role}-at-${visited}`],
+      opponentRole: role,
+      taskTurn: 1 + integerBelow(random, MAX_MOVES),
+      idleTurn: 1 + integerBelow(random, MAX_MOVES + 1),
+      isAttended: random.next() < 0.5,
+    }
+    this.#history.addGame(game)
+
+    const route = role === 'roaming' ? new Set([visited, ...this.#servers.map(({ name }) => name)]) : [away]
+    const target = role === 'hostile' ? serverOrigin(visited) : undefined
+    const players = [
+      this.#player({ game, userId: game.userIds[0], origins: [serverOrigin(home)] }),
+      this.#player({ game, userId: game.userIds[1], origins: Array.from(route, serverOrigin), target }),
+    ]
+    await Promise.all(players.map((player) => player.connect()))
+    for (const player of players) void player.play(game)
+  }
+
+  #opponentRoles(): Role[] {
+    const healthyCount = this.#servers.filter(({ fault }) => !fault).length
+    if (healthyCount === this.#servers.length) return ['settled']
+
+    // With one healthy server, both sides of a broken mesh look alike, so neither knows to send its players away.
+    const isAmbiguous = healthyCount === 1 && this.#servers.some((server) => hasFault(server, MESH_FAULTS))
+    return ['settled', 'settled', 'hostile', isAmbiguous ? 'settled' : 'roaming']
+  }
+
+  /** A main server places these sessions in any region. It must do so even after it has lost the store. */
+  #startThroughMains(round: number): void {
+    const hasHealthyRegion = this.#servers.some(({ region, fault }) => region !== 'main' && !fault)
+
+    for (const server of this.#servers.filter(({ region }) => region === 'main')) {
+      const { name, fault } = server
+      const player = this.#player({ userId: `${round}-through-${name}`, origins: [serverOrigin(name)] })
+      if (this.#healthy.includes(server)) void player.start()
+      else if (hasHealthyRegion && fault?.name === 'no store' && fault.onset === 'while running')
+        void player.start('forwarded start')
+    }
+  }
+
+  async #probe({ name, fault }: PlannedServer): Promise<void> {
+    const response = await this.#prober.sendOnce(serverOrigin(name), { method: 'GET', path: '/ready' })
+    if (response?.status !== 200)
+      this.#history.recordUnready(name, fault !== undefined, response?.body ?? 'no response')
+  }
+
+  #player(options: PlayerOptions): LivenessPlayer {
+    return new LivenessPlayer(this.#world, this.#history, options)
+  }
+}

@@ -1,0 +1,99 @@
+import { integerBelow, type RandomStream, seededStream } from '../../../../../src/base/rng.ts'
+import { GOOD_LINKS } from '../../../../../src/lab/simulator/world/links.ts'
+import { DATA_CENTERS } from '../database/sites.ts'
+import { type FleetPlan, pick } from '../fleet-plan.ts'
+import { FAULT_NAMES, type FaultName, type PlannedFault, type PlannedServer } from './planned-server.ts'
+
+const SERVER_COUNTS = [2, 3, 3, 4, 4, 5]
+const REGIONS = ['eu', 'us', 'asia', 'africa']
+const SECOND_MAIN_SHARE = 0.25
+const SHARED_REGION_SHARE = 0.25
+/** The first main server has the most duties, so its faults matter most. */
+const FAULTY_MAIN_SHARE = 0.5
+const SINGLE_FAULT_SHARE = 0.5
+const MIXED_FAULTS_SHARE = 0.5
+const ONSETS = ['while running', 'while running', 'while running', 'from boot', 'from a restart'] as const
+const EARLIEST_FAULT_MS = 10_000
+const FAULT_SPREAD_MS = 20_000
+const CLOCK_ERRORS_MS = [10_000, 60_000, 3_600_000, 86_400_000]
+const SESSION_TTL_MS = 45_000
+
+export function livenessPlan(servers: readonly PlannedServer[]): Partial<FleetPlan> {
+  return {
+    liveness: servers,
+    sessionSettings: { policy: 'resume', ttlMs: SESSION_TTL_MS },
+    retentionMs: 0,
+    skewMs: 40,
+    links: GOOD_LINKS,
+    statementsPerSecond: 10_000,
+  }
+}
+
+/** The seeds take turns with the faults in `names`, and one seed in each round has no fault. */
+export function randomServers(seed: number, names: readonly FaultName[] = FAULT_NAMES): PlannedServer[] {
+  const random = seededStream(seed, 'liveness plan')
+  const servers = randomTopology(random)
+  const turn = seed % (FAULT_NAMES.length + 1)
+  const first = turn === 0 ? undefined : names[(turn - 1) % names.length]
+  if (!first) return servers
+
+  const count = random.next() < SINGLE_FAULT_SHARE ? 1 : 1 + integerBelow(random, servers.length - 1)
+  const others = random.next() < MIXED_FAULTS_SHARE ? names : [first]
+  const faults = new Map<number, PlannedFault>()
+  while (faults.size < count) {
+    const index = random.next() < FAULTY_MAIN_SHARE ? 0 : integerBelow(random, servers.length)
+    if (!faults.has(index))
+      faults.set(index, randomFault(random, faults.size === 0 ? first : pick(random, others)))
+  }
+  return servers.map((server, index) => ({ ...server, fault: faults.get(index) }))
+}
+
+function randomTopology(random: RandomStream): PlannedServer[] {
+  const count = pick(random, SERVER_COUNTS)
+  const servers: PlannedServer[] = []
+  const add = (name: string, region: string) => servers.push({ name, region, dc: pick(random, DATA_CENTERS) })
+
+  add('main', 'main')
+  if (random.next() < SECOND_MAIN_SHARE) add('main2', 'main')
+  for (const region of REGIONS) {
+    add(region, region)
+    if (random.next() < SHARED_REGION_SHARE) add(`${region}2`, region)
+  }
+  return servers.slice(0, count)
+}
+
+function randomFault(random: RandomStream, name: FaultName): PlannedFault {
+  const onset = name === 'dead' ? 'while running' : pick(random, ONSETS)
+  const atMs = onset === 'from boot' ? 0 : EARLIEST_FAULT_MS + integerBelow(random, FAULT_SPREAD_MS)
+  return { name, onset, atMs, ...randomParameters(random, name) }
+}
+
+function randomParameters(random: RandomStream, name: FaultName): Partial<PlannedFault> {
+  const isSilent = random.next() < 0.5
+  const offsetMs = pick(random, CLOCK_ERRORS_MS)
+  const flaps = { downMs: pick(random, [1_000, 4_000, 12_000]), upMs: pick(random, [1_000, 4_000, 12_000]) }
+
+  switch (name) {
+    case 'no store':
+    case 'no writes':
+    case 'no conditional writes':
+      return { isSilent }
+    case 'slow store':
+      return { latencyMs: pick(random, [500, 1_000, 1_800, 2_800, 6_000]) }
+    case 'mostly paused':
+      return { downMs: pick(random, [900, 2_500, 8_000]), upMs: pick(random, [50, 300]) }
+    case 'flapping store':
+      return { ...flaps, isSilent }
+    case 'flapping mesh':
+      return flaps
+    case 'clock ahead':
+      return { offsetMs }
+    case 'clock behind':
+      return { offsetMs: -offsetMs }
+    case 'clock jump reversed':
+    case 'clock corrected by a restart':
+      return { offsetMs: pick(random, [1, 1, -1]) * offsetMs, downMs: pick(random, [1_000, 3_000, 8_000]) }
+    default:
+      return {}
+  }
+}
