@@ -50,6 +50,15 @@ groups:
         annotations:
           summary: 'Cassandra (or the embedded store) is unavailable: every query from {{ $labels.server_region }} is failing'
 
+      # The average keeps the alert firing for a server that flaps.
+      - alert: GamemeshServerUnhealthy
+        expr: avg_over_time(gamemesh_unhealthy[2m]) > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} ({{ $labels.server_region }}) is unhealthy and serves no players; reason: {{ $labels.reason }}'
+
       # A renewal also tests the store's writes. Reads can succeed while every write fails, such as on a full disk.
       - alert: GamemeshLeaseNotRenewed
         expr: gamemesh_can_renew_lease == 0 unless on (server_region) ALERTS{alertname="GamemeshStoreUnavailable"}

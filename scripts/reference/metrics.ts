@@ -18,6 +18,7 @@ export function metrics(): string {
     feedsByClient: unread,
     storeLimit: { current: 0, inFlight: 0, count: unread },
     canRenewLease: unread,
+    health: { problem: undefined },
     regionAvailability: unread,
     regionsAlive: unread,
     breakersOpen: unread,

@@ -1,5 +1,6 @@
 import { DeadlineExceededError } from './errors.ts'
 import type { RandomStream } from './rng.ts'
+import type { SteadyClock } from './steady-clock.ts'
 import type { Span } from './tracer-port.ts'
 
 /**
@@ -9,8 +10,8 @@ import type { Span } from './tracer-port.ts'
  */
 export interface Runtime {
   /**
-   * Returns milliseconds since the Unix epoch. The value never decreases, but it can jump forward, so do not
-   * use it to measure durations.
+   * Returns milliseconds since the Unix epoch. The value can jump forward, and it can go back when the clock is
+   * corrected, so do not use it to measure durations.
    */
   wallNowMs(): number
   /**
@@ -18,6 +19,8 @@ export interface Runtime {
    * value from `wallNowMs`, so that a jump never makes anything expire early.
    */
   clockUncertaintyMs(): number
+  /** Lets a server that knows the store's time overrule the system clock. */
+  readonly clock: Pick<SteadyClock, 'systemLeadMs' | 'trustSystem' | 'distrustSystem' | 'correct'>
   /** Returns milliseconds on a monotonic clock. Use it for deadlines and liveness checks. */
   monotonicNowMs(): number
   /**

@@ -1,8 +1,7 @@
-/**
- * A wall clock change above this threshold counts as a jump. Routine time synchronization makes smaller
- * changes.
- */
+/** A larger change of the system clock is a jump. Routine time synchronization makes smaller changes. */
 const JUMP_THRESHOLD_MS = 1_000
+/** A jump is ignored until it has lasted this long. */
+export const JUMP_DELAY_MS = 30_000
 /**
  * How fast the uncertainty shrinks, as a fraction of elapsed time. The uncertainty from a one-hour jump reaches zero
  * after ten hours.
@@ -18,31 +17,33 @@ interface ClockSources {
 }
 
 /**
- * A wall clock that tolerates jumps in the system time. After a jump, either the old time or the new time could be
- * wrong. The clock therefore keeps both, one as a lower bound and the other as an upper bound.
+ * A wall clock that ignores a jump of the system clock at first, so a jump that is reversed leaves no trace.
  *
- * Timestamps use the upper bound, so they never decrease. Expiry checks use the lower bound, so a jump never makes
- * anything expire early. The gap between the bounds is the uncertainty. It shrinks as both bounds converge on the
- * system time.
+ * If the jump lasts, either the old time or the new time could be wrong, so the clock keeps both as bounds. Timestamps
+ * use the upper bound, so they never decrease. Expiry checks use the lower bound, so nothing expires early. The gap
+ * between the bounds is the uncertainty. It shrinks as both bounds converge on the system time.
  */
 export class SteadyClock {
   readonly #sources: ClockSources
-  /** The offset is wall time minus monotonic time. These fields store the last observed offset and its two bounds. */
-  #lastOffset: number
+  readonly #jumpDelayMs: number
+  /** An offset is a wall time minus the monotonic time. */
+  #systemOffset: number
   #maxOffset: number
   #minOffset: number
+  #followsSystemFromMs = -Infinity
   #readAtMs: number
   #lastNowMs = 0
 
-  constructor(sources: ClockSources) {
+  constructor(sources: ClockSources, jumpDelayMs = JUMP_DELAY_MS) {
     this.#sources = sources
+    this.#jumpDelayMs = jumpDelayMs
     this.#readAtMs = sources.elapsedMs()
-    this.#lastOffset = sources.wallMs() - this.#readAtMs
-    this.#maxOffset = this.#lastOffset
-    this.#minOffset = this.#lastOffset
+    this.#systemOffset = sources.wallMs() - this.#readAtMs
+    this.#maxOffset = this.#systemOffset
+    this.#minOffset = this.#systemOffset
   }
 
-  /** Returns whole milliseconds since the Unix epoch. The value never decreases. */
+  /** Returns whole milliseconds since the Unix epoch. Only `correct` can make the value decrease. */
   nowMs(): number {
     const elapsedMs = this.#read()
     this.#lastNowMs = Math.max(this.#lastNowMs, Math.floor(elapsedMs + this.#maxOffset))
@@ -57,24 +58,49 @@ export class SteadyClock {
     )
   }
 
+  /** Returns how far the system clock is ahead of this clock. */
+  systemLeadMs(): number {
+    this.#read()
+    return this.#systemOffset - this.#maxOffset
+  }
+
+  /** Ignores the system clock's jump until `trustSystem` is called, however long the jump lasts. */
+  distrustSystem(): void {
+    this.#followsSystemFromMs = Infinity
+  }
+
+  trustSystem(): void {
+    this.#followsSystemFromMs = Math.min(this.#followsSystemFromMs, this.#read() + this.#jumpDelayMs)
+  }
+
+  /** Moves the clock to a time that is known to be right, which leaves no uncertainty. */
+  correct(byMs: number): void {
+    this.distrustSystem()
+    this.#maxOffset += byMs
+    this.#minOffset = this.#maxOffset
+    this.#lastNowMs = 0
+  }
+
   #read(): number {
     const elapsedMs = this.#sources.elapsedMs()
     const offset = this.#sources.wallMs() - elapsedMs
-    const change = offset - this.#lastOffset
-    const isJump = Math.abs(change) > JUMP_THRESHOLD_MS
-    // Skip the decay on a jump. The jump may have happened just now, so the time since the last read must not reduce
-    // the new uncertainty.
-    const decay = isJump ? 0 : (elapsedMs - this.#readAtMs) * DECAY_RATE
-    this.#readAtMs = elapsedMs
-    this.#lastOffset = offset
-    if (isJump) this.#sources.onJump(change)
-    else {
+    const change = offset - this.#systemOffset
+    this.#systemOffset = offset
+    if (Math.abs(change) > JUMP_THRESHOLD_MS) {
+      this.#followsSystemFromMs = Math.max(this.#followsSystemFromMs, elapsedMs + this.#jumpDelayMs)
+      this.#sources.onJump(change)
+    } else {
       // A small change is normal clock drift, so apply it to both bounds.
       this.#maxOffset += change
       this.#minOffset += change
     }
-    this.#maxOffset = Math.max(offset, this.#maxOffset - decay)
-    this.#minOffset = Math.min(offset, this.#minOffset + decay)
+
+    if (elapsedMs >= this.#followsSystemFromMs) {
+      const decay = (elapsedMs - Math.max(this.#readAtMs, this.#followsSystemFromMs)) * DECAY_RATE
+      this.#maxOffset = Math.max(offset, this.#maxOffset - decay)
+      this.#minOffset = Math.min(offset, this.#minOffset + decay)
+    }
+    this.#readAtMs = elapsedMs
     return elapsedMs
   }
 }

@@ -16,6 +16,7 @@ import { canRunSideBySide } from '../backend/storage/writer-version.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
 import type { Finding } from '../backend/storage/cassandra/checks/findings.ts'
+import { checkClocks, findUnhealthyServers } from './doctor-health.ts'
 import { describeRolloutCheck } from './doctor-matches.ts'
 import { findCluster } from './find-cluster.ts'
 import { type Command, count, runCommand } from './flags.ts'
@@ -39,8 +40,6 @@ const CONNECT_TIMEOUT_MS = 3_000
 /** A server builds its OpenAPI document on the first request, which can take seconds on a busy machine. */
 const RESPONSE_TIMEOUT_MS = 10_000
 const STORE_TIMEOUT_MS = 10_000
-/** The Date header has a resolution of one second. */
-const CLOCK_TOLERANCE_MS = 2_000
 const LABEL_WIDTH = 7
 
 const ok = (message: string): Finding => ({ severity: 'ok', message })
@@ -136,6 +135,8 @@ async function* checkDeployment(
   yield* checkPlayerUrls(registry)
   yield* checkQueueFiles(registry)
   for (const findings of await Promise.all(registry.servers.map(checkServer))) yield* findings
+  yield* await findUnhealthyServers(store, registry.servers)
+  yield* checkClocks(store, registry.servers)
 
   const { queues } = config.getSecrets()
   const served = servedQueues(registry)
@@ -256,14 +257,6 @@ async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Fi
       ),
     ]
   const findings = [ok(`${server} is reachable`)]
-  const { skewMs } = serverInfo
-  if (skewMs > CLOCK_TOLERANCE_MS)
-    findings.push(
-      failure(
-        `the clock of ${server} differs from this machine's clock by ${Math.round(skewMs / 1000)} s`,
-        'synchronize both clocks with NTP',
-      ),
-    )
   if (serverInfo.version !== version()) findings.push(describeOtherVersion(server, serverInfo.version))
   if (!(await canConnect(meshAddress)))
     findings.push(
@@ -291,7 +284,6 @@ function describeOtherVersion(server: string, other: string): Finding {
 }
 
 interface ServerInfo {
-  readonly skewMs: number
   readonly version: string
 }
 
@@ -301,17 +293,13 @@ interface ServerDocument {
   readonly detail?: string
 }
 
-/** Returns the server's clock skew and version, or an error message. */
+/** Returns the server's version, or an error message. */
 async function fetchServerInfo(url: string): Promise<ServerInfo | string> {
   try {
-    const sentAtMs = Date.now()
     const response = await fetch(`${url}/openapi.json`, { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) })
-    // Any time between the request and the response is correct, so a slow response does not count as skew.
-    const serverMs = Date.parse(response.headers.get('date') ?? '')
-    const skewMs = Math.max(0, sentAtMs - serverMs, serverMs - Date.now())
     const document: ServerDocument | null = await response.json().catch(() => null)
     const serverVersion = document?.info?.version
-    if (serverVersion !== undefined) return { skewMs, version: serverVersion }
+    if (serverVersion !== undefined) return { version: serverVersion }
     return document?.detail ?? `another program is using the port (status ${response.status})`
   } catch (error) {
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error

@@ -42,6 +42,7 @@ export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOpti
   return {
     wallNowMs: () => clock.nowMs(),
     clockUncertaintyMs: () => clock.uncertaintyMs(),
+    clock,
     monotonicNowMs,
     sleep: (ms, signal) => sleep(setTimer, ms, signal),
     deadline: (ms) => new Deadline(monotonicNowMs, ms, setTimer),

@@ -39,6 +39,16 @@ export function unavailableRegions({ regions }: Cluster): ConsoleRegion[] {
   return regions.filter(({ status }) => status === 'unavailable')
 }
 
+/** Returns a sentence for each unhealthy server. */
+export function describeUnhealthyServers(
+  { servers }: Pick<Cluster, 'servers'>,
+  messages: SummaryMessages,
+): string[] {
+  return servers.flatMap(({ name, region, problem }) =>
+    problem ? messages.unhealthy(`${region} (${name})`, problem) : [],
+  )
+}
+
 export function hasStalledPlayers({ players, responseTimes }: DemoState): boolean {
   return players.length > 0 && (responseTimes.at(-1)?.[2] ?? 0) >= STALLED_MS
 }

@@ -1,4 +1,5 @@
 import type { ConsoleEvent, ConsoleRegion } from '../backend/console/state.ts'
+import { explainProblem, type HealthProblem } from '../backend/regions/health/health-problems.ts'
 import { describeEventEn, describeEventRu } from './events.ts'
 import { playersRu, pluralFormRu, pluralize, pluralizeRu, sessionsRu } from './format.ts'
 
@@ -9,6 +10,7 @@ export interface SummaryMessages {
   readonly sessionsWithDemo: (sessions: number, places: string, demoPlayers: number) => string
   readonly playersInRegion: (players: number, region: string) => string
   readonly playersStalled: string
+  readonly unhealthy: (server: string, problem: string) => string
   /** `others` is the number of unavailable regions that are not listed in `regions`. */
   readonly outage: (regions: readonly string[], others: number) => string
   readonly failover: (relocated: number, players: number, regions: readonly string[]) => string
@@ -28,6 +30,12 @@ export interface SummaryMessages {
 
 const listEn = new Intl.ListFormat('en')
 const listRu = new Intl.ListFormat('ru')
+const PROBLEMS_RU: Readonly<Record<string, string>> = {
+  store: 'он не может работать с хранилищем',
+  slow: 'он работает слишком медленно',
+  mesh: 'у него нет связи с другими серверами',
+  clock: 'его часы ошибаются больше чем на 5 секунд',
+} satisfies Record<HealthProblem, string>
 
 export const SUMMARY_EN: SummaryMessages = {
   noPlayers: (servers) => `${pluralize(servers, 'server')}, no players yet.`,
@@ -36,6 +44,7 @@ export const SUMMARY_EN: SummaryMessages = {
     `${pluralize(sessions, 'session')}: ${places}, including ${pluralize(demoPlayers, 'demo player')}.`,
   playersInRegion: (players, region) => `${players} in ${region}`,
   playersStalled: 'Some players have been waiting over a second for a response.',
+  unhealthy: (server, problem) => `${server} is unhealthy: ${explainProblem(problem).description}.`,
   outage: (regions, others) =>
     `${listEn.format(others > 0 ? [...regions, `${others} more`] : regions)} ${regions.length === 1 ? 'is' : 'are'} unavailable.`,
   failover(relocated, players, regions) {
@@ -67,6 +76,7 @@ export const SUMMARY_RU: SummaryMessages = {
     `${sessionsRu(count)}: ${places}. Из них демоигроков: ${demoPlayers}.`,
   playersInRegion: (count, region) => `${count} в ${region}`,
   playersStalled: 'Некоторые игроки ждут ответа дольше секунды.',
+  unhealthy: (server, problem) => `Сервер ${server} неисправен: ${PROBLEMS_RU[problem] ?? problem}.`,
   outage: (regions, others) =>
     regions.length === 1
       ? `Регион ${regions[0]} недоступен.`

@@ -9,7 +9,7 @@ export interface ManualRuntime {
   readonly advance: (ms: number) => Promise<void>
   /** Advances time while the process is suspended, which takes no real time. The next `advance` runs the overdue timers. */
   readonly freeze: (ms: number) => Promise<void>
-  /** Shifts the wall clock without affecting monotonic time. */
+  /** Shifts the wall clock without affecting monotonic time. The runtime follows at once, as if the jump had lasted. */
   readonly setClock: (byMs: number) => void
 }
 
@@ -20,7 +20,7 @@ export function manualRuntime(seed = 1): ManualRuntime {
   const simProcess = new SimProcess('test', scheduler)
   const advance = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
   return {
-    runtime: simRuntime({ scheduler, seed, simProcess, clock }),
+    runtime: simRuntime({ scheduler, seed, simProcess, clock, jumpDelayMs: 0 }),
     advance,
     async freeze(ms) {
       await advance(0)

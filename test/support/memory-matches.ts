@@ -90,8 +90,6 @@ export const NO_PEERS: MatchmakingCluster['discovery'] = {
   peerRunIds: [],
   members: () => [],
   leases: [],
-  isPartitioned: async () => false,
-  canPeerUseStore: async () => false,
   send: async () => false,
   queryQueues: async () => new Map(),
 }
@@ -107,6 +105,7 @@ export function memoryMatchmaking(
       ...memoryMatchPorts(),
       region: 'eu',
       storeLimit: { current: MAX_LIMIT, lastHighShedAtMs: -Infinity },
+      health: { problem: undefined },
       findRegion: async () => undefined,
       reportDiscard: failOnDiscard,
       runtime,

@@ -1,3 +1,4 @@
+import { ServerHealth } from '../../src/backend/regions/health/server-health.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { seededStream } from '../../src/base/rng.ts'
 import { RegionHealth } from '../../src/backend/regions/failover/region-health.ts'
@@ -72,6 +73,7 @@ export class Servers {
     })
     const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc, simProcess })
     const discovery = new ServerDiscovery({
+      health: new ServerHealth({ registry: {}, runtime, log: silentLogger }),
       registry,
       servers,
       regionHealth,

@@ -22,6 +22,7 @@ import { StoreHealth } from './store-health.tsx'
 import {
   countAliveServers,
   countedRegions,
+  describeUnhealthyServers,
   hasStalledPlayers,
   overviewHeadline,
   sessionsByRegion,
@@ -50,6 +51,11 @@ export function Overview() {
           <h1 aria-live="polite" class={isFailing ? 'bad' : undefined}>
             {sentence}
           </h1>
+          {describeUnhealthyServers(clusterState, strings.summary).map((line) => (
+            <p key={line} class="bad" role="alert">
+              {line}
+            </p>
+          ))}
           {demoState && <p class="quiet">{isPlaying ? labels.mapHint : labels.hint}</p>}
         </div>
         <div class="buttons">
@@ -165,7 +171,8 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
   const { stats } = labels
   const { audit, connectedPlayers } = clusterState
   const regions = countedRegions(clusterState)
-  const hasOutage = unavailableRegions(clusterState).length > 0
+  const hasOutage =
+    unavailableRegions(clusterState).length > 0 || clusterState.servers.some(({ problem }) => problem)
   const unavailable = regions.filter(({ status }) => status === 'unavailable').length
   const isStalled = demoState !== undefined && hasStalledPlayers(demoState)
   const available = regions.filter(({ status }) => status === 'available').length

@@ -94,6 +94,7 @@ export function serverView({ name, address, status, isSelf, descriptor }: MeshMe
       ...(descriptor.version !== undefined && { version: descriptor.version }),
       base_url: descriptor.baseUrl,
       draining: descriptor.draining,
+      ...(descriptor.problem !== undefined && { problem: descriptor.problem }),
       ...(descriptor.capacity !== undefined && { capacity: descriptor.capacity }),
       ...(descriptor.activeSessions !== undefined && { active_sessions: descriptor.activeSessions }),
     }),

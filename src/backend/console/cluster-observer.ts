@@ -108,6 +108,7 @@ export class ClusterObserver {
         isSelf,
         ...(descriptor && { role: descriptor.role, region: descriptor.region }),
         ...(descriptor?.version !== undefined && { version: descriptor.version }),
+        ...(status === 'alive' && descriptor?.problem && { problem: descriptor.problem }),
         ...(descriptor?.playerUrl !== undefined && { url: descriptor.playerUrl }),
       }))
   }
@@ -169,13 +170,13 @@ export class ClusterObserver {
   }
 
   #summarizeMain(region: string, members: readonly MeshMember[]): ConsoleRegion {
-    const responsive = members.filter((member) => this.#isResponsive(member))
-    const { activeSessions, location } = (responsive[0] ?? members[0])?.descriptor ?? {}
+    const serving = members.filter((member) => this.#isServing(member))
+    const { activeSessions, location } = (serving[0] ?? members[0])?.descriptor ?? {}
     return {
       region,
       isMain: true,
-      status: responsive.length === 0 ? 'unavailable' : 'available',
-      instances: responsive.length,
+      status: serving.length === 0 ? 'unavailable' : 'available',
+      instances: serving.length,
       ...(activeSessions !== undefined && { sessions: activeSessions }),
       ...location,
     }
@@ -195,11 +196,11 @@ export class ClusterObserver {
 
     const candidates = findMembers(server, members)
     if (candidates.length === 0) return !this.#prober.isUnreachable(server.baseUrl)
-    return candidates.some((member) => this.#isResponsive(member))
+    return candidates.some((member) => this.#isServing(member))
   }
 
-  #isResponsive({ name, status }: MeshMember): boolean {
-    return status === 'alive' && !this.#silent.has(name)
+  #isServing({ name, status, descriptor }: MeshMember): boolean {
+    return status === 'alive' && !descriptor?.problem && !this.#silent.has(name)
   }
 
   async #ping(name: string): Promise<void> {

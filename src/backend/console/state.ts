@@ -65,6 +65,8 @@ export interface ConsoleServer {
   readonly region?: string
   readonly version?: string
   readonly status: 'alive' | 'suspect' | 'dead' | 'left'
+  /** Why the server is unhealthy. Omitted if it is healthy. */
+  readonly problem?: string
   readonly isSelf: boolean
   /** The URL of this server's console. */
   readonly url?: string

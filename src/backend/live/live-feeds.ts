@@ -30,6 +30,9 @@ import { ScoreSaver, type ScoreSaverDeps } from './score-saver.ts'
 const TICK_MS = 1_000
 const DRAIN_DURATION_MS = 2_000
 const DRAIN_STEP_MS = 100
+/** An unhealthy server closes this share of its sockets per tick, so that the players do not all reconnect at once. */
+const DISCONNECT_SHARE = 1 / 2
+const MIN_DISCONNECTS = 1_000
 /** The extra rate limit units for a rejected message. Collecting its validation errors can take a millisecond. */
 const REJECTION_COST = 20
 
@@ -46,6 +49,7 @@ export interface LiveFeedsDeps
   readonly tickets?: Pick<FollowedTickets, 'addFeed' | 'hasOpenTicket' | 'readHasOpenTicket'> | undefined
   readonly version: string
   readonly maxFeeds: number
+  readonly isHealthy: () => boolean
   readonly allowsGuests: boolean
   /** Returns true if the cluster now requires authentication, but this server has no PLAYER_KEY. */
   readonly isLocked?: (() => boolean) | undefined
@@ -329,10 +333,17 @@ export class LiveFeeds {
     return oldest !== undefined
   }
 
+  #sendPlayersElsewhere(): void {
+    const count = Math.max(MIN_DISCONNECTS, this.#feeds.size * DISCONNECT_SHARE)
+    for (const feed of [...this.#feeds].slice(0, count))
+      this.#evictFeed(feed, CLOSE.restart, 'the server is unhealthy; connect to another server')
+  }
+
   #tick(): void {
     const nowMs = this.#deps.runtime.monotonicNowMs()
     const wallMs = this.#deps.runtime.wallNowMs()
     const isLocked = this.#deps.isLocked?.()
+    if (!this.#deps.isHealthy()) this.#sendPlayersElsewhere()
     for (const feed of this.#feeds) {
       if (isLocked) feed.close(CLOSE.restart, 'the server has no PLAYER_KEY; connect to another server')
       if (hasTokenExpired(feed.caller, wallMs))

@@ -1,7 +1,7 @@
 import { type Deadline, every, runGuarded } from '../../base/runtime-port.ts'
 import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { LocalMatch, type LocalMatchDeps } from './local-match.ts'
-import { isRunningOnGameServer, type Match } from './match.ts'
+import { type Match } from './match.ts'
 import type { MatchReadLevel, Players } from './ports.ts'
 import { isCurrentMember, isNonmember } from './roster.ts'
 import { needsCatchUp } from './writes/catch-up.ts'
@@ -9,8 +9,6 @@ import { tooManyQueued } from './writes/limits.ts'
 import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
 
 const TICK_MS = 500
-/** A server that is cut off disconnects this share of its matches per tick, so that they do not all reconnect at once. */
-const DISCONNECT_SHARE = 1 / 3
 
 export type LocalMatchesDeps = LocalMatchDeps & {
   readonly peers: Pick<PeerMonitor, 'summary'>
@@ -118,17 +116,10 @@ export class LocalMatches {
 
   /** Each match has its own alarm, so the tick visits them only if the store or another server has changed its state. */
   #tick(): void {
-    const { outageMonitor, peers, runtime } = this.#deps
+    const { outageMonitor, peers } = this.#deps
     const localOutages = outageMonitor.outages.filter(({ isLocal }) => isLocal).length
     const conditions = `${outageMonitor.phase} ${localOutages} ${peers.summary}`
     if (conditions !== this.#conditions) this.updateAll()
     this.#conditions = conditions
-    if (!outageMonitor.isCutOff) return
-
-    for (const match of this.#matches.values()) {
-      // A match on a game server continues without its sockets.
-      const needsStore = match.row && !isRunningOnGameServer(match.row)
-      if (needsStore && runtime.random('cut-off').next() < DISCONNECT_SHARE) match.disconnect()
-    }
   }
 }

@@ -155,8 +155,6 @@ export interface MatchFeed {
   sendBusy(): void
   /** Returns false if the connection may have dropped. It then pings the client, so that a later call can succeed. */
   confirmAlive(): boolean
-  /** Sends the client to another server. */
-  disconnect(): void
 }
 
 /** The players on this server, including those who are not attached to their match yet. */

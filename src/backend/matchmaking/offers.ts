@@ -74,20 +74,19 @@ export function parseOffers(json: string, reportDiscard: ReportDiscard): readonl
 
 /**
  * Selects the server that runs a queue's matcher or sweeps one of its shards, using rendezvous hashing. The candidates
- * are the live servers that have the same definition of the queue, and only the main servers among them if there are any.
+ * are the healthy servers that have the same definition of the queue, and only the main servers among them if there are any.
  * No leader election is needed: two concurrent matchers waste writes, but cannot match a ticket twice.
  */
 export function selectMatcher(
   { name, digest }: Pick<Queue, 'name' | 'digest'>,
-  members: readonly MeshMember[],
+  healthyMembers: readonly MeshMember[],
   shard = name,
 ): MeshMember | undefined {
-  const live = members.filter(
-    ({ status, descriptor }) =>
-      status === 'alive' && descriptor?.queueDigests?.[name] === digest && !descriptor.draining,
+  const candidates = healthyMembers.filter(
+    ({ descriptor }) => descriptor?.queueDigests?.[name] === digest && !descriptor.draining,
   )
-  const mains = live.filter(({ descriptor }) => descriptor?.role === 'main')
-  const ranked = (mains.length > 0 ? mains : live).map((member) => ({
+  const mains = candidates.filter(({ descriptor }) => descriptor?.role === 'main')
+  const ranked = (mains.length > 0 ? mains : candidates).map((member) => ({
     member,
     hash: sha256(`${shard} ${member.name}`),
   }))

@@ -206,6 +206,10 @@ const serverView = z
     version: z.string().optional().meta({ description: 'The version of Gamemesh.', example: '0.1.0' }),
     base_url: z.string().optional(),
     draining: z.boolean().optional(),
+    problem: z.string().optional().meta({
+      description:
+        'Why the server is unhealthy: `store`, `slow`, `mesh` or `clock`. Absent if it is healthy.',
+    }),
     capacity: count.optional(),
     active_sessions: count.optional(),
   })

@@ -162,10 +162,12 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
       return responses.find(({ ok }) => ok)?.payload.json
     },
     async queryStoreHealth(to) {
-      const { responses } = await node
-        .query(STORE_QUERY, undefined, { to, timeoutMs: STORE_TIMEOUT_MS })
-        .collect()
-      return responses.some(({ ok, payload }) => ok && payload.json === true)
+      for await (const { ok, payload } of node.query(STORE_QUERY, undefined, {
+        to,
+        timeoutMs: STORE_TIMEOUT_MS,
+      }))
+        if (ok && payload.json === true) return true
+      return false
     },
     async ping(names) {
       const to = node

@@ -147,9 +147,8 @@ async function openTracer(
 }
 
 function logClockJump(jumpMs: number, log: Logger): void {
-  log.warn('the system clock jumped; the jump will not cause sessions to expire early', {
+  log.warn("the system clock jumped; this server ignores that unless it lasts and the store's clock agrees", {
     jump_seconds: Math.round(jumpMs / 1000),
-    remedy:
-      'check time synchronization; if the clock is correct now, restart this server so that it uses the new time immediately',
+    remedy: 'check time synchronization',
   })
 }

@@ -3,6 +3,8 @@ import { version } from '../../platform/version.ts'
 import type { ChangeMetrics } from '../live/change-events.ts'
 import type { ClientLabel } from '../live/client-labels.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
+import { HEALTH_PROBLEMS } from '../regions/health/health-problems.ts'
+import type { ServerHealth } from '../regions/health/server-health.ts'
 import type { RegionEvents } from '../regions/ports.ts'
 import type { SessionEvents, StoreEvents } from '../sessions/ports.ts'
 import type { StoreLimit } from '../storage/store-limit.ts'
@@ -32,6 +34,7 @@ export interface GaugeSources {
   readonly feedsByClient: () => ReadonlyMap<ClientLabel, number>
   readonly storeLimit: Pick<StoreLimit, 'current' | 'inFlight' | 'count'>
   readonly canRenewLease: () => boolean
+  readonly health: Pick<ServerHealth, 'problem'>
   readonly regionAvailability: () => ReadonlyMap<string, boolean>
   /** The number of regions with an available server. Absent on a regional server. */
   readonly regionsAlive?: () => number
@@ -124,6 +127,7 @@ export function createMetrics(
       feedsByClient,
       storeLimit,
       canRenewLease,
+      health,
       regionAvailability,
       regionsAlive,
       breakersOpen,
@@ -132,6 +136,9 @@ export function createMetrics(
         'can_renew_lease',
         'Whether this server can renew its lease (1) or not (0). A renewal fails while the store rejects new rows.',
         () => Number(canRenewLease()),
+      )
+      gauges('unhealthy', 'Whether this server is unhealthy (1) or not (0), by reason.', 'reason', () =>
+        Object.keys(HEALTH_PROBLEMS).map((reason) => [reason, Number(reason === health.problem)] as const),
       )
       gauge('store_limit', 'The adaptive limit on concurrent store calls.', () => storeLimit.current)
       gauge('store_calls_in_flight', 'Store calls that are in flight.', () => storeLimit.inFlight)

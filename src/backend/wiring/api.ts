@@ -1,10 +1,10 @@
 import type { AppDeps } from '../app.ts'
-import type { ComposeDeps } from './deps.ts'
 import type { Features } from './features.ts'
+import type { LimitedDeps } from './limited-stores.ts'
 import { readiness } from './readiness.ts'
 
 /** Collects what the Express app needs from each feature. */
-export function composeApi(deps: ComposeDeps, features: Features): AppDeps {
+export function composeApi(deps: LimitedDeps, features: Features): AppDeps {
   const { config, version, acceptWebSocket, metrics, tracer, demo, runtime, log } = deps
   const { requestTimeoutMs, allowedHosts, scoreWriters } = config
   const { auth, cluster, sessions, role, players, matchmaking, requests, feeds, webConsole } = features

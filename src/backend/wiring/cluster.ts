@@ -14,19 +14,20 @@ export type ClusterFeature = ReturnType<typeof composeCluster>
 
 /** Builds this server's view of the other servers, and the messages that notify them of its changes. */
 export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
-  const { config, registry, store, storeLimit, metrics, reportDiscard, runtime, log } = deps
+  const { config, registry, store, storeLimit, health, metrics, reportDiscard, runtime, log } = deps
   const servers = new KnownServers(runtime, config.role === 'main' ? [MAIN_REGION, config.region] : undefined)
   const regionHealth = new RegionHealth(servers, runtime)
   const regionNames = new RegionNames({ localRegion: config.region, servers, registry, regionHealth, store })
   const expiryPause = new ExpiryPause(config.sessionSettings.ttlMs, runtime)
   // Lease renewals bypass the store limit, so they succeed even while keep-alives are shed.
   const onRenewal = (hasSucceeded: boolean) =>
-    expiryPause.recordRenewal(hasSucceeded && !storeLimit.isSheddingHighPriority)
+    expiryPause.recordRenewal(hasSucceeded && !health.problem && !storeLimit.isSheddingHighPriority)
   const discovery = new ServerDiscovery({
     isShedding: () => storeLimit.isSheddingHighPriority,
     registry,
     servers,
     regionHealth,
+    health,
     onRenewal,
     reportDiscard,
     runtime,

@@ -27,7 +27,7 @@ export interface ComposedServer {
 /** Builds a main or regional server. Production and the simulation both call this function. */
 export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const deps = limitStores(unlimitedDeps)
-  const { config, storeLimit, reportDiscard, runtime, log } = deps
+  const { config, storeLimit, health, reportDiscard, runtime, log } = deps
   const events = new ServerEvents()
   const auth = composeAuth(deps)
   const cluster = composeCluster(deps, events)
@@ -36,7 +36,16 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const players = new PlayerService(deps.players, runtime, [events, cluster.playerPublisher], reportDiscard)
   const findRegion = sessions.service.findRegion.bind(sessions.service)
   const matchmaking = composeMatchmaking(
-    { ...deps.matchmaking, region: config.region, storeLimit, findRegion, reportDiscard, runtime, log },
+    {
+      ...deps.matchmaking,
+      region: config.region,
+      storeLimit,
+      health,
+      findRegion,
+      reportDiscard,
+      runtime,
+      log,
+    },
     cluster,
   )
   const requests = composeRequests(deps, events, matchmaking)
@@ -51,6 +60,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     feedsByClient: () => feeds.countByClient(),
     storeLimit,
     canRenewLease: () => cluster.discovery.canRenewLease,
+    health,
     regionAvailability: () => cluster.regionHealth.availabilityByRegion(),
     ...role.gauges,
   })
@@ -67,10 +77,12 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     },
     start() {
       cluster.discovery.start(meshParticipant(deps, events, features))
+      health.start(cluster.discovery, matchmaking.matches.outageMonitor)
       cluster.scoreRouter.start(feeds.players)
       for (const service of [...jobs, ...sockets]) service.start()
     },
     async stop() {
+      health.stop()
       cluster.scoreRouter.stop()
       // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back to this server.
       await Promise.all([cluster.discovery, ...jobs].map((service) => service.stop()))

@@ -2,6 +2,7 @@ import { DeadlineExceededError, OperatingError } from '../../base/errors.ts'
 import type { Deadline, Priority, Runtime } from '../../base/runtime-port.ts'
 import type { MatchStore } from '../matches/ports.ts'
 import type { PlayerStore } from '../players/player-store.ts'
+import { ServerHealth } from '../regions/health/server-health.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../storage/errors.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { SessionSettings } from '../sessions/session.ts'
@@ -10,8 +11,11 @@ import { UserQueue } from '../storage/user-queue.ts'
 import type { Metrics, StoreOutcome } from '../telemetry/metrics.ts'
 import type { ComposeDeps } from './deps.ts'
 
+const UNHEALTHY = new StoreUnavailableError('this server is unhealthy; use another server')
+
 export interface LimitedDeps extends ComposeDeps {
   readonly storeLimit: StoreLimit
+  readonly health: ServerHealth
 }
 
 type Measure = <T>(operation: string, deadline: Deadline, work: () => Promise<T>) => Promise<T>
@@ -19,7 +23,8 @@ type Measure = <T>(operation: string, deadline: Deadline, work: () => Promise<T>
 type Run = <T>(operation: string, priority: Priority, deadline: Deadline, call: StoreCall<T>) => Promise<T>
 
 /**
- * Sends the store calls through one `StoreLimit`, and measures them.
+ * Sends the store calls through one `StoreLimit`, and measures them. While the server is unhealthy, the calls fail
+ * without being sent, so no request, matcher, sweep, timer or task can decide anything there.
  *
  * The server registry and health checks never wait in its queues. If overload could delay a lease renewal or fail a
  * readiness probe, healthy servers would be taken out of service, and relocating their players would add to the load.
@@ -28,13 +33,17 @@ export function limitStores(deps: ComposeDeps): LimitedDeps {
   const { config, store, auditStore, players, matchmaking, metrics, runtime, log } = deps
   const storeLimit = new StoreLimit(runtime, log, deps.idleMs)
   const measure = createMeasure(runtime, metrics)
-  const run: Run = (operation, priority, deadline, call) =>
-    storeLimit.run(operation, deadline.priority ?? priority, deadline, (waitedMs) =>
+  const health = new ServerHealth(deps)
+  const run: Run = (operation, priority, deadline, call) => {
+    if (health.problem) return Promise.reject(UNHEALTHY)
+    return storeLimit.run(operation, deadline.priority ?? priority, deadline, (waitedMs) =>
       measure(operation, deadline, () => call(waitedMs)),
     )
+  }
   return {
     ...deps,
     storeLimit,
+    health,
     store: limitSessionStore(store, config.sessionSettings, run, measure),
     players: limitPlayerStore(players, run),
     matchmaking: { ...matchmaking, store: limitMatchStore(matchmaking.store, run, storeLimit) },

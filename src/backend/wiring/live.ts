@@ -1,13 +1,13 @@
 import { gameRegionsView } from '../api/views.ts'
 import { LiveFeeds } from '../live/live-feeds.ts'
 import { RegionProbe } from '../regions/failover/region-probe.ts'
-import type { ComposeDeps } from './deps.ts'
 import type { ServerEvents } from './events.ts'
 import type { Features } from './features.ts'
+import type { LimitedDeps } from './limited-stores.ts'
 
 /** Builds the players' WebSockets, and subscribes them to the changes that they stream. */
 export function composeLiveFeeds(
-  { config, version, store, generation, guestTokens, isLocked, runtime, log }: ComposeDeps,
+  { config, version, store, generation, guestTokens, isLocked, health, runtime, log }: LimitedDeps,
   events: ServerEvents,
   { auth, cluster, sessions, role, players, matchmaking, requests }: Omit<Features, 'feeds' | 'webConsole'>,
 ): LiveFeeds {
@@ -27,6 +27,7 @@ export function composeLiveFeeds(
     guestLimiter: auth.guestLimiter,
     allowsGuests: guestTokens !== undefined,
     isLocked,
+    isHealthy: () => !health.problem,
     identify: auth.identify,
     regions: cluster.regionHealth,
     availableServers: () => cluster.regionHealth.availableServers().map(({ descriptor }) => descriptor),

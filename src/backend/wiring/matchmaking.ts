@@ -13,6 +13,7 @@ import { TicketRows } from '../matchmaking/ticket-rows.ts'
 import { type TicketGuard, TicketService, type TicketServiceDeps } from '../matchmaking/ticket-service.ts'
 import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
+import { isHealthyMember } from '../regions/health/server-health.ts'
 import { composeMatches, type MatchesCluster, type MatchesDeps, type MatchPorts } from './matches.ts'
 
 /** The parts of matchmaking that differ between production and the simulation. */
@@ -47,9 +48,10 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
   const { discovery, publisher } = cluster
   const isEnabled = queues.size > 0
   const queueDigests = Object.fromEntries(queues.values().map(({ name, digest }) => [name, digest]))
-  const selectServer = (name: string, shard?: string) => {
+  const selectServer = (name: string, shard?: string): MeshMember | undefined => {
     const queue = queues.get(name)
-    return queue && selectMatcher(queue, discovery.members(), shard)
+    const healthy = discovery.members().filter((member) => isHealthyMember(member, matches.peerMonitor))
+    return queue && selectMatcher(queue, healthy, shard)
   }
 
   const monitor = new QueueMonitor({ ...deps, waiting: (queue) => matchmaker.waiting(queue) })

@@ -1,14 +1,14 @@
 import { dispatchChanges } from '../live/change-events.ts'
 import type { MessageTopic } from '../regions/discovery/mesh-port.ts'
 import type { MeshParticipant } from '../regions/discovery/server-discovery.ts'
-import type { ComposeDeps } from './deps.ts'
 import { describeServer } from './describe-server.ts'
 import type { ServerEvents } from './events.ts'
 import type { Features } from './features.ts'
+import type { LimitedDeps } from './limited-stores.ts'
 
 /** Returns what this server publishes to the mesh, and how it handles the other servers' messages. */
 export function meshParticipant(
-  { config, version, isStopping, reportDiscard }: ComposeDeps,
+  { config, version, health, isStopping, reportDiscard }: LimitedDeps,
   events: ServerEvents,
   { cluster, sessions, role, matchmaking, feeds, webConsole }: Features,
 ): MeshParticipant {
@@ -26,6 +26,7 @@ export function meshParticipant(
       role: config.role,
       version,
       ...matchmaking.descriptor,
+      ...(health.problem && { problem: health.problem }),
       ...(config.retentionMs > 0 && { retentionMs: config.retentionMs }),
       ...(feeds.size + (matchmaking.followedTickets?.size ?? 0) > 0 && { hasFeeds: true }),
       ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
@@ -37,7 +38,7 @@ export function meshParticipant(
       onBroadcast: (json) => dispatchChanges(json, events, reportDiscard),
       onMessage: (topic, json) => receivers[topic](json),
       onQueuesQuery: matchmaking.queueReport,
-      onStoreQuery: () => matchmaking.matches.outageMonitor.canUseStore,
+      onStoreQuery: () => health.isWitness && !isStopping(),
       onStatsQuery: (request) => webConsole.stats?.report(request),
     },
   }

@@ -3,6 +3,8 @@ import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import type { Readiness } from '../api/ports.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
+import { HEALTH_PROBLEMS } from '../regions/health/health-problems.ts'
+import type { ServerHealth } from '../regions/health/server-health.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 
 /**
@@ -14,19 +16,20 @@ const MIN_CHECK_DURATION_MS = 500
 interface ReadinessDeps {
   readonly config: { readonly role: 'main' | 'regional' }
   readonly store: Pick<SessionStore, 'check'>
+  readonly health: Pick<ServerHealth, 'problem'>
   readonly isStopping: () => boolean
   readonly runtime: Runtime
   readonly log: Logger
 }
 
 /**
- * A server is ready if its store can take writes, it renews its lease, and it is not shutting down. A main server must
+ * A server is ready if it is healthy, its store can take writes, it renews its lease, and it is not shutting down. A main server must
  * also finish discovering the regional servers. Until then, it would host new sessions itself instead of forwarding them.
  *
  * The public response omits store errors, because they can contain hostnames. The errors are logged once per outage.
  */
 export function readiness(
-  { config, store, isStopping, runtime, log }: ReadinessDeps,
+  { config, store, health, isStopping, runtime, log }: ReadinessDeps,
   discovery: Pick<ServerDiscovery, 'isDiscovering' | 'canRenewLease'>,
 ): Readiness {
   let lastFailure: string | undefined
@@ -52,6 +55,7 @@ export function readiness(
   }
   const serverState = () => {
     if (isStopping()) return 'shutting down'
+    if (health.problem) return `unhealthy: ${HEALTH_PROBLEMS[health.problem].description}`
     if (!discovery.canRenewLease) return 'cannot renew its lease'
     return config.role === 'main' && discovery.isDiscovering ? 'discovering other servers' : 'ok'
   }

@@ -124,6 +124,8 @@ const serverList = z.object({
       is_self: z.boolean(),
       mesh_address: z.string(),
       role: z.string().optional(),
+      region: z.string().optional(),
+      problem: z.string().optional(),
       base_url: z.string().optional(),
     }),
   ),

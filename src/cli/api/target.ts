@@ -2,7 +2,7 @@ import { errorMessage } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger-port.ts'
 import { ClusterCredentials } from '../../backend/auth/cluster-credentials.ts'
 import { generateSecret } from '../../backend/startup/open-access.ts'
-import { ClusterSecret } from '../../backend/regions/cluster-secret.ts'
+import { ClusterSecret, type ClusterValues } from '../../backend/regions/cluster-secret.ts'
 import type { ServerLease } from '../../backend/regions/discovery/server-registry.ts'
 import { type Environment, isSet, getOrDefault, readEnvironment } from '../../platform/config/env.ts'
 import { type Parser, serverUrl } from '../../platform/config/parsers.ts'
@@ -70,22 +70,26 @@ async function discoverTarget(): Promise<Target> {
   const noServer = new CommandError(`no server is running on ${store}; start one, or pass --url`)
   // Check that the embedded store exists first, because opening it would create an empty store.
   if (storage.kind === 'embedded' && !hasStore(storage.dataDir)) throw noServer
-  const { leases, credentials } = await useClusterValues(config, async (values, registry) => ({
-    leases: (await registry.read()).servers,
-    credentials: new ClusterCredentials(
-      await ClusterSecret.open(values, generateSecret(), systemRuntime(), silentLogger),
-    ),
-  }))
-  if (leases.length === 0) throw noServer
+  return useClusterValues(config, async (values, registry) => {
+    const { servers } = await registry.read()
+    if (servers.length === 0) throw noServer
+    return chooseTarget(values, servers)
+  })
+}
+
+export async function chooseTarget(values: ClusterValues, leases: readonly ServerLease[]): Promise<Target> {
+  const credentials = new ClusterCredentials(
+    await ClusterSecret.open(values, generateSecret(), systemRuntime(), silentLogger),
+  )
   return {
     url: await chooseServer(leases),
     token: () => credentials.issueTemporary('operator', OPERATOR_NAME, Date.now()),
   }
 }
 
-/** Returns the URL of a running server. Prefers main servers, because only main servers can drain a region. */
+/** Returns the URL of a running server. Prefers healthy main servers, because only main servers can drain a region. */
 async function chooseServer(leases: readonly ServerLease[]): Promise<string> {
-  const rank = ({ descriptor }: ServerLease) => (descriptor.role === 'main' ? 0 : 1)
+  const rank = ({ descriptor }: ServerLease) => (descriptor.problem ? 2 : descriptor.role === 'main' ? 0 : 1)
   const candidates = leases.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_PROBED_SERVERS)
   for (const lease of candidates) if (await isServing(lease)) return lease.descriptor.baseUrl
   const urls = candidates.map(({ descriptor }) => descriptor.baseUrl).join(', ')

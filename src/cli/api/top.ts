@@ -1,5 +1,5 @@
 import { styleText } from 'node:util'
-import { countAliveServers, overviewHeadline } from '../../status-text/headline.ts'
+import { countAliveServers, describeUnhealthyServers, overviewHeadline } from '../../status-text/headline.ts'
 import type { Cluster, ConsoleEvent, ConsoleMessage, DemoState } from '../../backend/console/state.ts'
 import { SUMMARY_EN, SUMMARY_RU, type SummaryMessages } from '../../status-text/messages.ts'
 import { serverUrl } from '../../platform/config/parsers.ts'
@@ -99,6 +99,7 @@ export function render(cluster: Cluster, { demo, events }: TopState, messages: S
   ])
   const lines = [
     overviewHeadline(cluster, demo, messages),
+    ...describeUnhealthyServers(cluster, messages),
     `${messages.connectedTo(cluster.server.region)}, ${messages.servers.toLowerCase()}: ${countAliveServers(cluster)}`,
     '',
     ...alignColumns([messages.regionColumns, ...rows]),

@@ -92,6 +92,18 @@ tests:
           - { labels: '{alertname="GamemeshStoreFailing",server_region="eu"}', value: 1 }
       - { expr: *firing, eval_time: 25m, exp_samples: [] }
 
+  - name: a server in us has a wrong clock, and one in eu is slow only briefly
+    input_series:
+      - *main
+      - { series: 'gamemesh_unhealthy{server_region="us",instance="us-1",reason="clock"}', values: 1x10 0x10 }
+      - { series: 'gamemesh_unhealthy{server_region="eu",instance="eu-1",reason="slow"}', values: 0 1 0x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="GamemeshServerUnhealthy",server_region="us",instance="us-1"}', value: 1 }
+      - { expr: *firing, eval_time: 15m, exp_samples: [] }
+
   - name: a server in us can only read, and the store is unavailable to eu
     input_series:
       - *main

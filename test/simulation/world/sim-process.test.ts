@@ -60,7 +60,7 @@ describe('a simulated process', () => {
     expect(notified).toBe(1)
   })
 
-  it('[SIM-14] keeps time monotonic and reports clock uncertainty after a one-hour jump in either direction', async () => {
+  it('[SIM-14] keeps the true time right after a one-hour jump in either direction', async () => {
     for (const jumpMs of [3_600_000, -3_600_000]) {
       const { scheduler, clock, runtime } = world()
       const beforeMs = runtime.wallNowMs()

@@ -90,6 +90,7 @@ export async function createFeeds(
   const listeners: PlayerListener[] = []
   const players = new PlayerService(memoryPlayers(), runtime, listeners)
   const feeds = new LiveFeeds({
+    isHealthy: () => true,
     moves: NO_MOVES,
     watchers: { watch: () => {} },
     viewer: memoryMatchmaking(runtime).matches.viewer,

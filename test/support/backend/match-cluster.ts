@@ -15,6 +15,7 @@ import type { MatchmakingMetrics } from '../../../src/backend/matchmaking/ports.
 import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
 import type { TicketRequest } from '../../../src/backend/matchmaking/ticket.ts'
 import type { MeshMember } from '../../../src/backend/regions/discovery/mesh-port.ts'
+import type { HealthProblem } from '../../../src/backend/regions/health/health-problems.ts'
 import type { RegionInstance } from '../../../src/backend/regions/region.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import type { RequestContext } from '../../../src/base/request-context.ts'
@@ -72,7 +73,7 @@ export function createCluster(
     dropsReports: false,
     /** The number of direct messages with match rows that are lost next. */
     lostMessages: 0,
-    canPeerUseStore: false,
+    problem: undefined as HealthProblem | undefined,
     isMainAlive: true,
   }
   const member = (name: 'main' | 'regional', self: string): MeshMember => ({
@@ -99,6 +100,7 @@ export function createCluster(
       {
         queues,
         store: faults.store,
+        health: faults,
         metrics: metrics[self],
         onTask: taskHooks[self],
         reportDiscard: (kind) => void discards.push(kind),
@@ -132,8 +134,6 @@ export function createCluster(
           },
           members: () => [member('main', self), member('regional', self)],
           leases: [],
-          isPartitioned: async () => false,
-          canPeerUseStore: async () => faults.canPeerUseStore,
           async send(name, topic, json) {
             if (topic === 'ping') return !faults.dropsEvents || runtime.sleep(1_000).then(() => false)
             if (topic === 'matches') return sendMatches(name, json)

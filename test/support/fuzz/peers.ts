@@ -184,6 +184,7 @@ const createDescriptor = (id: string): Required<ServerDescriptor> => ({
   drainedAt: 1,
   queueDigests: { duel: '01234567' },
   retentionMs: 86_400_000,
+  problem: 'clock',
 })
 
 /** Checks that everything that uses a server descriptor still works. Resolves with whether main lists the server. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { SteadyClock } from '../../../src/base/steady-clock.ts'
+import { JUMP_DELAY_MS, SteadyClock } from '../../../src/base/steady-clock.ts'
 
 const START_MS = Date.UTC(2026, 0, 1)
 const HOUR_MS = 3_600_000
@@ -47,12 +47,13 @@ describe('a steady clock', () => {
   })
 
   it.each([HOUR_MS, -HOUR_MS])(
-    '[SES-29] reports a jump of %d ms and adds it to the uncertainty',
+    '[SES-29] reports a jump of %d ms and adds it to the uncertainty once it has lasted',
     (jumpMs) => {
-      const { clock, set, jumps, trueMs, lowerBoundMs } = newClock()
-      const beforeMs = clock.nowMs()
+      const { clock, set, advance, jumps, trueMs, lowerBoundMs } = newClock()
       set(jumpMs)
-      expect(clock.nowMs()).toBe(Math.max(beforeMs, trueMs() + jumpMs))
+      expect(clock.nowMs()).toBe(trueMs())
+      advance(JUMP_DELAY_MS)
+      expect(clock.nowMs()).toBe(Math.max(trueMs(), trueMs() + jumpMs))
       expect(clock.uncertaintyMs()).toBe(HOUR_MS)
       expect(lowerBoundMs()).toBe(Math.min(trueMs(), trueMs() + jumpMs))
       expect(jumps).toEqual([jumpMs])
@@ -100,14 +101,15 @@ describe('a steady clock', () => {
     expect(clock.nowMs()).toBe(trueMs() + HOUR_MS)
   })
 
-  it('[SES-29] keeps valid bounds after a jump is reversed', () => {
+  it('[HEALTH-4] keeps no trace of a jump that is reversed', () => {
     const { clock, set, advance, lowerBoundMs, trueMs } = newClock()
     set(HOUR_MS)
     advance(1_000)
     clock.nowMs()
     set(-HOUR_MS)
-    advance(1_000)
-    expect(clock.nowMs()).toBeGreaterThan(trueMs())
-    expect(lowerBoundMs()).toBeLessThanOrEqual(trueMs())
+    for (const ms of [0, JUMP_DELAY_MS]) {
+      advance(ms)
+      expect([clock.nowMs(), lowerBoundMs()]).toEqual([trueMs(), trueMs()])
+    }
   })
 })

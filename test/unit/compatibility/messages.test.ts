@@ -127,7 +127,7 @@ async function queryServers(cluster: NewerCluster): Promise<void> {
   expect(latest.get('views').views).toMatchObject([view, view, view])
 
   const mesh = cluster.meshes.get('eu')
-  expect(await cluster.settle(Promise.resolve(mesh?.queryStoreHealth('us:8080')))).toBe(true)
+  expect(await cluster.settle(Promise.resolve(mesh?.queryStoreHealth(['us:8080'])))).toBe(true)
   expect(await cluster.settle(Promise.resolve(mesh?.send('us:8080', 'ping', '')))).toBe(true)
 }
 

@@ -76,9 +76,8 @@ describe.each([HOUR_MS, -HOUR_MS])('a system clock jump of %d ms', (jumpMs) => {
       lastMs = nowMs
     }
     expect(jumps.map((ms) => Math.round(ms / HOUR_MS))).toEqual([jumpMs / HOUR_MS])
-    const certainMs = lastMs - runtime.clockUncertaintyMs()
-    expect(certainMs).toBeLessThanOrEqual(realNow() + Math.min(0, jumpMs) + CLOCK_TOLERANCE_MS)
-    expect(lastMs).toBeGreaterThanOrEqual(Math.max(0, jumpMs) + realNow() - SHORT_WAIT_MS)
+    expect(lastMs).toBeLessThanOrEqual(realNow() + CLOCK_TOLERANCE_MS)
+    expect(lastMs).toBeGreaterThanOrEqual(realNow() - SHORT_WAIT_MS)
   })
 
   it('[SES-29] does not affect deadlines or timers', async () => {

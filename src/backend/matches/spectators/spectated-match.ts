@@ -1,4 +1,5 @@
 import { type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
+import type { ServerHealth } from '../../regions/health/server-health.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { expireMatch } from '../life-cycle.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
@@ -20,7 +21,7 @@ export interface SpectatedMatchDeps extends RowReader {
   /** Returns the response without its clock. */
   readonly serialize: (match: Match, viewJson: string | undefined) => string
   readonly clock: MatchClock
-  readonly outageMonitor: { readonly isCutOff: boolean }
+  readonly health: Pick<ServerHealth, 'problem'>
   readonly runtime: Runtime
 }
 
@@ -95,10 +96,10 @@ export class SpectatedMatch {
 
   /** A paused match is served from memory, so that the spectators' countdowns stop too. */
   #isSnapshotUsable(): boolean {
-    const { outageMonitor, runtime } = this.#deps
+    const { health, runtime } = this.#deps
     if (!this.#snapshot) return false
     if (runtime.monotonicNowMs() - this.#confirmedAtMs < MAX_STALE_MS) return true
-    return (this.#readClock()?.resumesInMs ?? 0) > 0 && !outageMonitor.isCutOff
+    return (this.#readClock()?.resumesInMs ?? 0) > 0 && !health.problem
   }
 
   #readClock(): ClockReading | undefined {

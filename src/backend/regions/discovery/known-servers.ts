@@ -1,7 +1,7 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { RegistrationRejectedError } from '../errors.ts'
 import { serverKey, type RegionInstance, type RegionRegistration } from '../region.ts'
-import type { ServerDescriptor } from './server-registry.ts'
+import type { ServerDescriptor, ServerLease } from './server-registry.ts'
 
 /** Limits the memory that a flood of registrations can use. */
 export const MAX_KNOWN_SERVERS = 1000
@@ -41,6 +41,7 @@ export class KnownServers {
   readonly #entries = new Map<string, Entry>()
   /** The sorted keys, cached until an entry is added or removed. */
   #sortedKeys: readonly string[] | undefined
+  #unhealthyKeys = new Set<string>()
   /** The regions that an operator has drained. Their servers get no new sessions. */
   drainedRegions: readonly string[] = []
 
@@ -87,8 +88,10 @@ export class KnownServers {
         `the registry is full (${MAX_KNOWN_SERVERS} servers); stop unused servers and retry after their entries expire`,
       )
     }
+    // A heartbeat does not report health, so it must not clear what the mesh has reported.
+    const problem = knownEntry?.state === 'member' && knownEntry.descriptor.problem
     const entry = this.#putEntry(
-      descriptor,
+      problem ? { ...descriptor, problem } : descriptor,
       knownEntry?.state === 'member' ? 'member' : 'registered',
       knownEntry?.node,
     )
@@ -104,6 +107,13 @@ export class KnownServers {
       if (other.node === node || (hasMoved && !this.#entries.has(key))) this.#removeEntry(otherKey)
     }
     if (this.#entries.has(key) || this.#makeRoom()) this.#putEntry(descriptor, 'member', node)
+  }
+
+  /** A server outside the mesh can report its problem only in its lease. */
+  recordLeases(leases: readonly ServerLease[]): void {
+    this.#unhealthyKeys = new Set(
+      leases.flatMap(({ descriptor }) => (descriptor.problem ? serverKey(descriptor) : [])),
+    )
   }
 
   /** Called when the mesh declares a node dead. The node's server gets no new sessions until it registers again. */
@@ -208,7 +218,8 @@ export class KnownServers {
 
   /** An unauthenticated registration cannot replace an authenticated server that is still running. */
   #isAuthenticatedAndRunning(entry: Entry): boolean {
-    return entry.descriptor.isAuthenticated && !entry.descriptor.draining && this.#isAvailable(entry)
+    const isRunning = entry.state === 'member' || this.#isAvailable(entry)
+    return entry.descriptor.isAuthenticated && !entry.descriptor.draining && isRunning
   }
 
   /**
@@ -227,7 +238,9 @@ export class KnownServers {
   }
 
   #isAvailable({ state, seenAtMs, descriptor }: Entry): boolean {
+    if (descriptor.problem) return false
     if (state !== 'registered') return state === 'member'
+    if (this.#unhealthyKeys.has(serverKey(descriptor))) return false
     return (
       this.#runtime.monotonicNowMs() - seenAtMs < UNAVAILABLE_AFTER_MISSED_HEARTBEATS * descriptor.intervalMs
     )

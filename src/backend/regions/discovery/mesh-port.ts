@@ -43,8 +43,8 @@ export interface Mesh {
    * member does not respond.
    */
   queryStats(name: string, request: object): Promise<unknown>
-  /** Resolves with true if the member responds within a second that it can use the store. */
-  queryStoreHealth(name: string): Promise<boolean>
+  /** Resolves with true if any of the members responds within a second that the store works well for it. */
+  queryStoreHealth(names: readonly string[]): Promise<boolean>
   /** Resolves with true if any of the members responds within a second. Dead members are not queried. */
   ping(names: readonly string[]): Promise<boolean>
   /** Sends a message to all members. */

@@ -1,8 +1,10 @@
 import type { ReportDiscard } from '../../../base/discards.ts'
 import { assert, errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import { every, type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
+import { integerBelow } from '../../../base/rng.ts'
+import { every, runGuarded, type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
 import { parseAddress } from '../../../mesh/transport/addresses.ts'
+import { QUERIED_WITNESSES, type ServerHealth } from '../health/server-health.ts'
 import type { OutageMonitor } from '../outages/outage-monitor.ts'
 import type { PeerMonitor, Renewal } from '../outages/peer-monitor.ts'
 import type { RegionHealth } from '../failover/region-health.ts'
@@ -50,6 +52,7 @@ export interface ServerDiscoveryDeps {
   readonly registry: ServerRegistry
   readonly servers: KnownServers
   readonly regionHealth: RegionHealth
+  readonly health: ServerHealth
   /** Called after each attempt to renew this server's lease. */
   readonly onRenewal?: (hasSucceeded: boolean) => void
   readonly isShedding?: () => boolean
@@ -149,14 +152,15 @@ export class ServerDiscovery {
     return silent.length > 0 && silent.length >= regions.length / 2
   }
 
-  /** Queries one random peer, so that an outage of the whole store causes only a few messages per server. */
-  async canPeerUseStore(): Promise<boolean> {
+  async hasWitness(): Promise<boolean> {
     const peers = this.members().filter(
-      ({ isSelf, status, descriptor }) => !isSelf && status === 'alive' && descriptor?.queueDigests,
+      ({ isSelf, status, descriptor }) => !isSelf && status === 'alive' && !descriptor?.problem,
     )
-    const peer = peers[Math.floor(this.#deps.runtime.random('store-queries').next() * peers.length)]
-    if (!peer || !this.#mesh) return false
-    return this.#mesh.queryStoreHealth(peer.name).catch(() => false)
+    if (peers.length === 0 || !this.#mesh) return false
+
+    const first = integerBelow(this.#deps.runtime.random('witnesses'), peers.length)
+    const queried = [...peers.slice(first), ...peers.slice(0, first)].slice(0, QUERIED_WITNESSES)
+    return this.#mesh.queryStoreHealth(queried.map(({ name }) => name)).catch(() => false)
   }
 
   members(): readonly MeshMember[] {
@@ -241,7 +245,7 @@ export class ServerDiscovery {
 
   /** Reads the registry immediately, without waiting for the next poll. */
   async readRegistry(): Promise<void> {
-    const { registry, regionHealth, reportDiscard } = this.#deps
+    const { registry, servers, regionHealth, reportDiscard } = this.#deps
     const mesh = this.#mesh
     if (!mesh) return
     const readNumber = ++this.#lastStartedRead
@@ -251,7 +255,9 @@ export class ServerDiscovery {
     this.#lastAppliedRead = readNumber
     this.#leases = content.servers
     for (const server of content.unreadableServers ?? []) reportDiscard('server_lease', { server })
-    regionHealth.recordSnapshot(content, mesh.name)
+    servers.recordLeases(content.servers)
+    // An unhealthy server's lease does not keep its region available.
+    regionHealth.recordSnapshot({ ...content, servers: this.#healthyLeases() }, mesh.name)
     this.#participant?.outageMonitor?.recordPeers(
       content.servers.flatMap(({ name, renewedAt, outages }) =>
         outages && name !== mesh.name ? { renewedAt, outages } : [],
@@ -262,12 +268,17 @@ export class ServerDiscovery {
   }
 
   async #syncRegistry(participant: MeshParticipant): Promise<void> {
-    const { log } = this.#deps
+    const { health, regionHealth, runtime, log } = this.#deps
     try {
-      this.#mesh ??= await this.#openMesh(participant)
-      await this.#renewLease(this.#mesh)
-      await this.readRegistry()
+      const mesh = (this.#mesh ??= await this.#openMesh(participant))
+      await health.observe(() => this.#renewLease(mesh))
+      await health.observe(() => this.readRegistry())
       participant.peerMonitor?.recordRenewals(this.#renewals())
+
+      const others = this.#healthyLeases().filter(({ name }) => name !== mesh.name)
+      const canReach = async (names: string[]) =>
+        regionHealth.isMeshResponsive() || mesh.ping(names).catch(() => false)
+      runGuarded(runtime, () => health.compareLeases(others, canReach))
       this.#hasFailed = false
     } catch (error) {
       if (this.#stop.signal.aborted) return
@@ -285,8 +296,12 @@ export class ServerDiscovery {
     }
   }
 
+  #healthyLeases(): ServerLease[] {
+    return this.#leases?.filter(({ descriptor }) => !descriptor.problem) ?? []
+  }
+
   #renewals(): Renewal[] {
-    return (this.#leases ?? []).flatMap(({ descriptor: { runId }, renewedAt, isShedding = false }) =>
+    return this.#healthyLeases().flatMap(({ descriptor: { runId }, renewedAt, isShedding = false }) =>
       runId === undefined ? [] : { runId, renewedAt, isShedding },
     )
   }
@@ -300,6 +315,12 @@ export class ServerDiscovery {
       onRenewal?.(true)
     } catch (error) {
       onRenewal?.(false)
+      // A server that has never been able to write still needs peers, to learn that the problem is its own.
+      if (!this.#leases)
+        registry
+          .read()
+          .then((content) => this.#joinMesh(content, mesh))
+          .catch(() => {})
       throw error
     }
   }
@@ -377,7 +398,8 @@ export class ServerDiscovery {
 
   #buildLease(mesh: Mesh): ServerLease {
     const { name, address: meshAddress } = mesh
-    const outages = this.#participant?.outageMonitor?.published
+    const { problem, leaseFields } = this.#deps.health
+    const outages = problem ? undefined : this.#participant?.outageMonitor?.published
     return {
       name,
       descriptor: this.#currentDescriptor(mesh),
@@ -385,6 +407,8 @@ export class ServerDiscovery {
       renewedAt: this.#deps.runtime.wallNowMs(),
       ...(outages && { outages }),
       ...(this.#deps.isShedding?.() && { isShedding: true }),
+      ...leaseFields,
+      isInMesh: this.#deps.regionHealth.isMeshResponsive(),
     }
   }
 

@@ -23,6 +23,8 @@ export interface ServerDescriptor extends RegionRegistration {
   readonly queueDigests?: Readonly<Record<string, string>>
   /** How long the server keeps ended sessions. Absent if it keeps them forever. */
   readonly retentionMs?: number
+  /** The `HealthProblem` that makes the server unhealthy. Absent if it is healthy. */
+  readonly problem?: string
 }
 
 /** A server's entry in the registry. Each server writes only its own lease. */
@@ -38,6 +40,12 @@ export interface ServerLease {
   readonly outages?: readonly Outage[]
   /** Present if the server has recently shed moves or other high-priority calls. */
   readonly isShedding?: true
+  /** True if the server is healthy, and has recently had no trouble with the store or its clock. */
+  readonly isWitness?: boolean
+  /** True if another server has recently responded to it in the mesh. */
+  readonly isInMesh?: boolean
+  /** How far the server's clock is ahead of the store's. */
+  readonly clockSkewMs?: number
 }
 
 export interface RegistryContent {
@@ -66,6 +74,8 @@ export interface ServerRegistry {
   read(): Promise<RegistryContent>
   /** Writes a row that never expires. The last write wins, regardless of the writers' clocks. */
   put(row: RegistryRow): Promise<void>
+  /** Queries up to `limit` nodes of the store for their time. Absent if the store uses this machine's clock. */
+  readClocks?(limit: number): { readonly node: string; readonly nowMs: Promise<number> }[]
 }
 
 export interface HasServerRegistry {
@@ -193,6 +203,7 @@ const isServerDescriptor = createTypeGuard<ServerDescriptor>({
   drainedAt: optional(Number.isFinite),
   queueDigests: optional((digests) => isObject(digests) && Object.values(digests).every(isString)),
   retentionMs: optional(Number.isFinite),
+  problem: optional(isString),
 })
 
 const isOutage = createTypeGuard<Omit<Outage, 'isLocal'>>({
@@ -209,4 +220,7 @@ const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({
   renewedAt: Number.isFinite,
   outages: optional(isOutageList),
   isShedding: optional((isShedding) => isShedding === true),
+  isWitness: optional(isBoolean),
+  isInMesh: optional(isBoolean),
+  clockSkewMs: optional(Number.isFinite),
 })

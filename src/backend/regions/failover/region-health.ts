@@ -89,6 +89,10 @@ export class RegionHealth {
     this.#meshResponseAtMs = this.#runtime.monotonicNowMs()
   }
 
+  isMeshResponsive(): boolean {
+    return this.#runtime.monotonicNowMs() - this.#meshResponseAtMs < MESH_SILENCE_MS
+  }
+
   /** Returns whether the region is draining or unavailable. */
   isUnavailable(region: string): boolean {
     const snapshot = this.#freshSnapshot()
@@ -98,7 +102,7 @@ export class RegionHealth {
     const leases = content.servers.filter(({ descriptor }) => descriptor.region === region)
     // If this server gets no mesh responses, detect failures from stale leases instead. A mesh node without peers can
     // take tens of seconds to detect a crash.
-    if (!this.#isMeshResponsive() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
+    if (!this.isMeshResponsive() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
       return true
     if (this.#servers.hasAvailable(region, hasHadLease(content, region))) return false
     return leases.every((server) => this.#isServerUnavailable(server))
@@ -284,8 +288,7 @@ export class RegionHealth {
   #isServerUnavailable(server: ServerLease): boolean {
     if (this.#isStale(server)) return true
     return (
-      this.#isMeshResponsive() &&
-      this.#servers.isKnownUnavailable(server.name, this.#trustMeshAfterMs(server))
+      this.isMeshResponsive() && this.#servers.isKnownUnavailable(server.name, this.#trustMeshAfterMs(server))
     )
   }
 
@@ -311,10 +314,6 @@ export class RegionHealth {
 
   #missedRenewals({ name }: ServerLease): number {
     return this.#snapshot?.missedRenewals.get(name) ?? 0
-  }
-
-  #isMeshResponsive(): boolean {
-    return this.#runtime.monotonicNowMs() - this.#meshResponseAtMs < MESH_SILENCE_MS
   }
 
   #freshSnapshot(): Snapshot | undefined {

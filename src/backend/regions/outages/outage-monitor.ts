@@ -4,6 +4,7 @@ import { between } from '../../../base/rng.ts'
 import { type Deadline, every, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import {
   addOutage,
+  GRACE_MS,
   inheritOutages,
   MIN_OUTAGE_MS,
   type Outage,
@@ -14,9 +15,6 @@ import {
 const MIN_PROBE_INTERVAL_MS = 500
 const MAX_PROBE_INTERVAL_MS = 1_000
 const MAX_PROBE_TIMEOUT_MS = 30_000
-/** Servers notice a recovery at slightly different times. A server is cut off only if it lags a peer by this much. */
-const CUT_OFF_AFTER_MS = 2_000
-const CUT_OFF_AFTER_CHECKS = 2
 /** Short enough that a success from before a stall has expired by the time that any server declares the outage. */
 const RECENT_SUCCESS_MS = 1_200
 /** Players get a message in each phase. It pauses their clocks for the grace period, so the next must arrive sooner. */
@@ -26,9 +24,6 @@ export interface OutageMonitorDeps {
   readonly store: { check(deadline: Deadline): Promise<void> }
   /** Returns the total time for which this server's own work has blocked its event loop. */
   readonly blockedMs: () => number
-  /** Resolves with true if at least half of the regions are unreachable. */
-  readonly isPartitioned: () => Promise<boolean>
-  readonly canPeerUseStore: () => Promise<boolean>
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -49,10 +44,6 @@ export class OutageMonitor {
   #lastRenewal: PeerOutages | undefined
   /** Undefined until the registry has been read. */
   #peers: readonly PeerOutages[] | undefined
-  /** When a peer first reported during the current outage that it can use the store. */
-  #peerHealthyAtMs: number | undefined
-  /** The number of consecutive checks that found this server partitioned. */
-  #partitionedChecks = 0
 
   constructor(deps: OutageMonitorDeps) {
     this.#deps = deps
@@ -83,12 +74,6 @@ export class OutageMonitor {
     return this.#deps.runtime.wallNowMs() - (this.#lastSuccess?.atMs ?? -Infinity) < RECENT_SUCCESS_MS
   }
 
-  /** True if this server cannot use the store, although another server probably can. */
-  get isCutOff(): boolean {
-    if (this.#partitionedChecks >= CUT_OFF_AFTER_CHECKS) return this.isInOutage
-    return this.#deps.runtime.monotonicNowMs() - (this.#peerHealthyAtMs ?? Infinity) >= CUT_OFF_AFTER_MS
-  }
-
   /** Call this before `start`. Otherwise, all earlier time counts as an outage until the registry has been read. */
   restore(lastRenewal: PeerOutages | undefined): void {
     this.#lastRenewal = lastRenewal
@@ -104,8 +89,6 @@ export class OutageMonitor {
       between(runtime.random('outage-probes'), MIN_PROBE_INTERVAL_MS, MAX_PROBE_INTERVAL_MS)
     // Probes overlap, so that a slow store is no outage, and a lost probe does not hide a recovery.
     void every(runtime, this.#stop.signal, async () => void this.#probe(), intervalMs)
-    void every(runtime, this.#stop.signal, () => this.#checkPeer(), intervalMs)
-    void every(runtime, this.#stop.signal, () => this.#checkPartition(), intervalMs)
   }
 
   stop(): void {
@@ -137,23 +120,12 @@ export class OutageMonitor {
     }
   }
 
-  async #checkPeer(): Promise<void> {
-    const { canPeerUseStore, runtime } = this.#deps
-    const isPeerHealthy = this.isInOutage && (await canPeerUseStore())
-    if (isPeerHealthy && this.isInOutage) this.#peerHealthyAtMs ??= runtime.monotonicNowMs()
-  }
-
-  /** A site that is cut off from the store can also be cut off from its peers. */
-  async #checkPartition(): Promise<void> {
-    const isPartitioned = this.isInOutage && (await this.#deps.isPartitioned())
-    this.#partitionedChecks = isPartitioned ? this.#partitionedChecks + 1 : 0
-  }
-
   #recordSuccess(): void {
     const { blockedMs, runtime, log } = this.#deps
     const outage = this.#current()
     this.#lastSuccess = { atMs: runtime.wallNowMs(), blockedMs: blockedMs() }
-    this.#peerHealthyAtMs = undefined
+    // After this server's clock has been set back, an outage in the future would pause its matches.
+    this.#ended = this.#ended.filter(({ endMs }) => endMs <= runtime.wallNowMs() + GRACE_MS)
     if (!outage) return
 
     this.#ended = addOutage(this.#ended, this.#classify(outage))

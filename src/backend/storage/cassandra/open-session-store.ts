@@ -1,6 +1,7 @@
 import cassandra from 'cassandra-driver'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
+import { readStoreClock, setInitialTime } from '../../regions/health/clock-check.ts'
 import type { StoreEvents } from '../../sessions/ports.ts'
 import { DEFAULT_SESSION_SETTINGS, sameSettings, type SessionSettings } from '../../sessions/session.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
@@ -62,6 +63,7 @@ export async function openCassandraSessionStore(
   const levels = consistencyLevels(options, () => localCommit.isSafe())
   const { settings, clusterValues } = sharedValues(client, options)
   const schema = new Schema(client, options, levels, runtime, log)
+  const serverRegistry = new CassandraServerRegistry(client, keyspace, levels)
   let pendingSteps: readonly SchemaStep[]
   try {
     // Check the cluster before migrating, because the migration cannot finish if the replication does not match the
@@ -69,7 +71,12 @@ export async function openCassandraSessionStore(
     const cluster = await describeCluster(client, options, runtime)
     logClusterFindings(cluster, log)
     if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
-    pendingSteps = await schema.prepare(() => initSettings(settings, options))
+    pendingSteps = await schema.prepare(async () => {
+      const clock = await readStoreClock(serverRegistry, runtime)
+      if (!clock) throw new Error('too few nodes reported their time')
+      setInitialTime(runtime, clock, (await serverRegistry.read()).servers)
+      await initSettings(settings, options)
+    })
     const dataCenters = client.hosts.values().map((host) => host.datacenter)
     checkSerialLevel(options, replicaDataCenters((await schema.replication()) ?? {}, dataCenters))
   } catch (error) {
@@ -94,7 +101,7 @@ export async function openCassandraSessionStore(
   void players.run(closed.signal)
   return Object.assign(repository, {
     clusterValues,
-    serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
+    serverRegistry,
     players,
     matches: new CassandraMatchStore({ client, keyspace, levels, runtime }),
     retryAtStartup: <T>(work: () => Promise<T>) =>

@@ -189,7 +189,7 @@ describe("a spectator's clock", () => {
     await poll()
 
     Object.assign(faults.store, { read: unavailable, check: unavailable })
-    faults.canPeerUseStore = true
+    faults.problem = 'store'
     await advance(7_000)
     await expect(poll()).rejects.toThrow('the store is down')
   })

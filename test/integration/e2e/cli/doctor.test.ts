@@ -111,13 +111,18 @@ it('[CLI-21] doctor warns if regions share a PLAYER_URL, but not if the servers 
 })
 
 /** Adds a server to the registry, and lets `respond` handle the requests to that server's address. */
-async function addStandIn({ dataDir }: InProcessCluster, region: string, respond: RequestListener) {
+async function addStandIn(
+  { dataDir }: InProcessCluster,
+  region: string,
+  respond: RequestListener,
+  clockSkewMs = 0,
+) {
   const server = createServer(respond)
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 
   const descriptor = { ...regionServer(region, { baseUrl: url }), role: 'regional' as const }
-  const lease = { name: region, descriptor, meshAddress: '127.0.0.1:1', renewedAt: Date.now() }
+  const lease = { name: region, descriptor, meshAddress: '127.0.0.1:1', renewedAt: Date.now(), clockSkewMs }
   await withFolderValues(dataDir, silentLogger, (_values, registry) => registry.renewLease(lease, 600_000))
   return { url, [Symbol.dispose]: () => server.close().closeAllConnections() }
 }
@@ -136,22 +141,21 @@ it("[CLI-21] doctor detects another program on a server's port", async () => {
   expect(ofRegion.stdout).toMatch(/^error +the main server at \S+ is unreachable: another program/m)
 })
 
-function respondWithClock(skewMs: number, delayMs: number): RequestListener {
-  return (_request, response) => {
-    response.writeHead(200, { date: new Date(Date.now() + skewMs).toUTCString() }).flushHeaders()
-    setTimeout(() => response.end('{"info":{"version":"0"}}'), delayMs)
-  }
-}
+const respondAsVersion0: RequestListener = (_request, response) => response.end('{"info":{"version":"0"}}')
 
-it('[CLI-21] doctor reports a wrong clock, and does not mistake a slow response for one', async () => {
+it('[CLI-21, HEALTH-3] doctor warns about a clock that is half a second off, and fails above 5 seconds', async () => {
   await using own = new InProcessCluster()
   await own.addServer()
   using standIns = new DisposableStack()
-  standIns.use(await addStandIn(own, 'eu', respondWithClock(0, 2_100)))
-  standIns.use(await addStandIn(own, 'us', respondWithClock(-3_600_000, 0)))
+  standIns.use(await addStandIn(own, 'eu', respondAsVersion0, 499))
+  standIns.use(await addStandIn(own, 'asia', respondAsVersion0, 500))
+  standIns.use(await addStandIn(own, 'us', respondAsVersion0, -5_100))
 
   const { stdout } = await own.run(['doctor'])
-  expect(stdout.match(/the clock of \w+/g)).toEqual(['the clock of us'])
+  expect(stdout.match(/^.*the clock of \w+/gm)).toEqual([
+    'warn   the clock of asia',
+    'error  the clock of us',
+  ])
   // Another version is no error, because doctor also runs before an upgrade.
   expect(stdout).toMatch(/^warn +eu at \S+ runs version 0,/m)
 })

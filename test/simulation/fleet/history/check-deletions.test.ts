@@ -10,7 +10,6 @@ type Step = readonly [startedMs: number, endedMs: number, input: Input, output: 
 const RETENTION_MS = 100
 const TOLERANCE = {
   skewMs: 0,
-  jumpMs: 0,
   mayListsLag: false,
   requestMs: 10,
   unavailableRegions: new Set<string>(),

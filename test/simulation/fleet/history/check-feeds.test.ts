@@ -25,7 +25,6 @@ const session: Session = {
 }
 const tolerance: Tolerance = {
   skewMs: 0,
-  jumpMs: 0,
   mayListsLag: false,
   requestMs: 10,
   unavailableRegions: new Set(['eu']),

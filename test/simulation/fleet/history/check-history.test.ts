@@ -16,7 +16,6 @@ import {
 
 const EXACT: Tolerance = {
   skewMs: 0,
-  jumpMs: 0,
   mayListsLag: false,
   requestMs: 10,
   unavailableRegions: new Set(),

@@ -65,7 +65,7 @@ export class FinalState {
     )
   }
 
-  violations(jumpMs: number): Violation[] {
+  violations(): Violation[] {
     const found: Violation[] = []
     for (const user of this.#database.users()) {
       for (const [rule, detail] of this.#checkUser(user)) found.push({ rule, detail })
@@ -79,7 +79,6 @@ export class FinalState {
       view: this.#view,
       stored: this.stored,
       operations: this.#operations,
-      jumpMs,
     }
     for (const [rule, detail] of checkLeftoverRows(leftoverDeps)) found.push({ rule, detail })
     return found

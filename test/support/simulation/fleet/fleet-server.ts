@@ -1,5 +1,6 @@
 import { ClusterCredentials } from '../../../../src/backend/auth/cluster-credentials.ts'
 import { type AppDeps, createApp } from '../../../../src/backend/app.ts'
+import { setInitialTime } from '../../../../src/backend/regions/health/clock-check.ts'
 import { between, type RandomStream } from '../../../../src/base/rng.ts'
 import type { Runtime } from '../../../../src/base/runtime-port.ts'
 import type { PlayerStore } from '../../../../src/backend/players/player-store.ts'
@@ -22,7 +23,7 @@ import type { TablePort } from '../../../../src/backend/storage/cassandra/sessio
 import { SimClock } from '../world/sim-clock.ts'
 import { acceptSimSocket, serveInMemory, type SimHttpServer } from '../world/sim-http.ts'
 import { SimProcess, simRuntime } from '../world/sim-process.ts'
-import { SimServerRegistry } from './database/sim-registry.ts'
+import { readRegistry, SimServerRegistry } from './database/sim-registry.ts'
 import type { SimDatabase } from './database/sim-database.ts'
 import { SimMatchStore } from './database/sim-matches.ts'
 import { CassandraPlayerStore } from '../../../../src/backend/storage/cassandra/players/player-store.ts'
@@ -166,8 +167,6 @@ export class FleetServer {
     const world = this.#world
     if (this.#isLost) return
     this.#isOff = false
-    // Correct the clock on restart, because a server cannot detect a clock that was already wrong at startup.
-    this.clock.synchronize()
     const simProcess = new SimProcess(this.name, world.scheduler, this.#incarnations++)
     this.upSinceMs = world.scheduler.nowMs
     const running = this.#compose(simProcess)
@@ -213,6 +212,7 @@ export class FleetServer {
     const { scheduler, seed, plan, database, health, crashes, injectedFaults, network } = this.#world
     const healthy = busy(simRuntime({ scheduler, seed, simProcess, clock: this.clock }), this)
     const runtime = this.#sabotage.runtime?.(healthy) ?? healthy
+    this.#setInitialTime(runtime)
     const log = this.#world.logger(this.name)
     const server = { name: this.name, runtime, sessionSettings: plan.sessionSettings, database }
     const random = this.#world.random(`statements of ${simProcess.id}`)
@@ -230,7 +230,11 @@ export class FleetServer {
       trace: this.#world.trace,
     }
     const tables = new SimTables(database, plan.consistency, new Coordinator(connection))
-    const matches = new SimMatchStore({ ...connection, tables: this.#world.matches, clock: this.clock })
+    const matches = new SimMatchStore({
+      ...connection,
+      tables: this.#world.matches,
+      clock: { wallMs: () => runtime.wallNowMs() },
+    })
     const allocator = this.#studio.allocator(simProcess)
     const webhooks = this.#studio.webhooks(simProcess)
     const repository = new SessionRepository({
@@ -244,11 +248,7 @@ export class FleetServer {
     const client = network.client(simProcess)
     const address = `${this.name}:${MESH_PORT}`
     const { mesh, registry: table } = this.#world
-    const registry = new SimServerRegistry({
-      ...connection,
-      table,
-      ...(plan.liveness && { writerClock: this.clock }),
-    })
+    const registry = new SimServerRegistry({ ...connection, table, clock: this.clock })
     const playerTables = new SimPlayerTables(
       this.#world.players,
       plan.consistency,
@@ -301,6 +301,13 @@ export class FleetServer {
       http: this.#sabotage.http?.(http, server) ?? http,
       isStopping: false,
     }
+  }
+
+  /** A real server does this while it opens the store, which takes no time in the simulation. */
+  #setInitialTime(runtime: Runtime): void {
+    const { registry, scheduler } = this.#world
+    const store = { leadMs: this.clock.trueMs() - runtime.wallNowMs(), errorMs: 0 }
+    setInitialTime(runtime, store, readRegistry(registry, scheduler.nowMs).servers)
   }
 
   #config(): ServerConfig {

@@ -256,7 +256,7 @@ class SessionFleet {
       for (const { sessionId } of final.activeIn(region))
         this.#addViolation('a drained or failed region still has active sessions', `${region}: ${sessionId}`)
     }
-    this.#violations.push(...final.violations(this.#faults.jumpedMs))
+    this.#violations.push(...final.violations())
     this.#violations.push(
       ...checkHistory({
         operations: history.operations,
@@ -269,7 +269,6 @@ class SessionFleet {
         players: players.states(view),
         tolerance: {
           skewMs: plan.skewMs + CLOCK_TOLERANCE_MS,
-          jumpMs: this.#faults.jumpedMs,
           mayListsLag: plan.consistency !== 'QUORUM',
           requestMs: REQUEST_MS + STATEMENT_MS,
           unavailableRegions: this.#unavailableRegions(),

@@ -1,4 +1,3 @@
-import { MAX_CLOCK_SKEW_MS } from '../../../../src/backend/storage/cassandra/sessions/keep-alives.ts'
 import { markerKey } from '../../../../src/backend/storage/cassandra/deletion/session-deleter.ts'
 import { EPOCH_MS } from '../../../../src/lab/simulator/world/scheduler.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
@@ -38,8 +37,6 @@ interface LeftoverDeps {
   readonly view: ReadView
   readonly stored: StoredSessions
   readonly operations: readonly Operation[]
-  /** The largest clock jump in the run. */
-  readonly jumpMs: number
 }
 
 /** Reports rows that remain after their session was deleted. `FinalState` checks the list tables. */
@@ -69,10 +66,9 @@ function* checkDeletedSession(deps: LeftoverDeps, sessionId: string, last: Store
       (row) =>
         row.sessionId === sessionId && row.writtenAtUs <= last.session.startedAtMs * MICROSECONDS_PER_MS,
     ),
-    // A keep-alive row may remain until its TTL expires, if the clock jumped a long way or the keep-alive raced with
+    // A keep-alive row may remain until its TTL expires, if the keep-alive raced with
     // the deletion. This is acceptable because the row contains no user ID.
     session_keep_alives:
-      deps.jumpMs <= MAX_CLOCK_SKEW_MS &&
       seenAtMs !== undefined &&
       wasOnQuorum(
         last.deletionStartedMs - KEEP_ALIVE_RACE_MS,

@@ -18,7 +18,7 @@ const LONGEST_SPLIT_MS = 20_000
 /** A site fault waits at most this long for the site to acknowledge a write. */
 const WRITE_WAIT_MS = 3_000
 const WRITE_KINDS = ['start', 'start', 'exit', 'relocate', 'heartbeat'] as const
-const JUMPS_MS = [-HOUR_MS, HOUR_MS, -HOUR_MS, HOUR_MS, 5_000, -5_000]
+const JUMPS_MS = [-HOUR_MS, HOUR_MS, -HOUR_MS, HOUR_MS, 60_000, -60_000]
 
 interface ConnectedClient {
   readonly name: string
@@ -34,8 +34,6 @@ export class WorldFaults {
   readonly #random: RandomStream
   readonly #ends = new Set<() => void>()
   #isHealed = false
-  /** The largest clock jump that a running server has experienced. */
-  jumpedMs = 0
 
   constructor(
     world: FleetWorld,
@@ -70,7 +68,7 @@ export class WorldFaults {
     }
   }
 
-  /** Ends all faults. If a server's clock has jumped, the server is restarted to resynchronize the clock. */
+  /** Ends all faults. */
   heal(): void {
     const { links, network, health, crashes } = this.#world
     this.#isHealed = true
@@ -80,7 +78,7 @@ export class WorldFaults {
     network.faults = {}
     health.faults = HEALTHY_DATABASE
     crashes.disarm()
-    for (const server of this.#servers) if (server.clock.wasSet) server.simProcess?.kill()
+    for (const server of this.#servers) server.clock.correct()
     this.#world.trace.add('world', 'heals')
   }
 
@@ -145,7 +143,6 @@ export class WorldFaults {
     if (server.clock.isWrong) return
     this.#world.fault('clock jump', `${server.name} ${ms}`)
     server.clock.jump(ms)
-    this.jumpedMs = Math.max(this.jumpedMs, Math.abs(ms))
     if (this.#random.next() < 0.5) this.#later(() => server.clock.correct())
   }
 

@@ -310,7 +310,12 @@ const SERVER_BUGS: readonly PlantedBug[] = [
     name: 'a server trusts its clock after a jump',
     rule: 'a session was reported as expired too early',
     plan: { ...EXPIRING, worldFaults: ['clock jump'], worldFaultEveryMs: 3_000 },
-    plant: () => ({ runtime: (runtime) => ({ ...runtime, clockUncertaintyMs: () => 0 }) }),
+    plant: () => ({
+      runtime: (runtime) => ({
+        ...runtime,
+        wallNowMs: () => Math.floor(runtime.wallNowMs() + runtime.clock.systemLeadMs()),
+      }),
+    }),
   },
 ]
 

@@ -83,27 +83,33 @@ interface SimRuntimeDeps {
   readonly seed: number
   readonly simProcess: SimProcess
   readonly clock: SimClock
+  /** How long the runtime ignores a jump of the clock. */
+  readonly jumpDelayMs?: number
 }
 
 /**
  * Creates a process's runtime. The runtime uses virtual time, and derives its randomness from the seed and the process
  * ID.
  */
-export function simRuntime({ scheduler, seed, simProcess, clock }: SimRuntimeDeps): Runtime {
+export function simRuntime({ scheduler, seed, simProcess, clock, jumpDelayMs }: SimRuntimeDeps): Runtime {
   const streams = new Map<string, RandomStream>()
   const random = (name: string) => {
     const stream = streams.get(name) ?? seededStream(seed, `${simProcess.id}/${name}`)
     streams.set(name, stream)
     return stream
   }
-  const steady = new SteadyClock({
-    wallMs: () => clock.wallMs(),
-    elapsedMs: () => scheduler.nowMs,
-    onJump: () => {},
-  })
+  const steady = new SteadyClock(
+    {
+      wallMs: () => clock.wallMs(),
+      elapsedMs: () => scheduler.nowMs,
+      onJump: () => {},
+    },
+    jumpDelayMs,
+  )
   return {
     wallNowMs: () => steady.nowMs(),
     clockUncertaintyMs: () => steady.uncertaintyMs(),
+    clock: steady,
     monotonicNowMs: () => scheduler.nowMs,
     sleep: (ms, signal) => sleep(simProcess.arm, ms, signal),
     deadline: (ms) => new Deadline(() => scheduler.nowMs, ms, simProcess.arm),

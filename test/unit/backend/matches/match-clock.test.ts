@@ -171,21 +171,4 @@ describe('a connected member', () => {
     expectBetween(stoppedAtMs - movedAtMs, 1_000, 2_000)
     expect(clocks).toMatchObject([paused, paused, paused, { now_ms: stoppedAtMs, outage: false }])
   })
-
-  it('[MATCH-205] is disconnected during an outage only if another server can write', async () => {
-    const { cutStore, restoreStore, advance, faults, ann, connect } = await startTurn()
-    const idle = connect('cid')
-    cutStore()
-    await advance(20_000)
-    // The peer merely notices the recovery first.
-    restoreStore()
-    faults.canPeerUseStore = true
-    await advance(10_000)
-    expect(ann.closed()).toBeUndefined()
-
-    cutStore()
-    await advance(3_000)
-    await advance(10_000)
-    expect([ann.closed(), idle.closed()]).toMatchObject([{ code: 1012 }, undefined])
-  })
 })

@@ -15,8 +15,6 @@ async function startMonitor(stoppedMs?: number) {
   const store = { check: async (_deadline: Deadline) => {} }
   const monitor = new OutageMonitor({
     store,
-    isPartitioned: async () => false,
-    canPeerUseStore: async () => false,
     blockedMs: () => loop.blockedMs,
     runtime,
     log: silentLogger,

@@ -45,6 +45,7 @@ describe('metrics', () => {
       liveFeeds: () => 3,
       feedsByClient: () => new Map(),
       canRenewLease: () => true,
+      health: { problem: 'clock' },
       regionAvailability: () => new Map([['us', false]]),
       regionsAlive: () => 2,
       breakersOpen: () => new Map([['us', 1]]),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '../../../../src/backend/console/state.ts'
 import { NO_DEMO } from '../../../../src/backend/startup/supervisor-link.ts'
-import { overviewHeadline } from '../../../../src/status-text/headline.ts'
+import { describeUnhealthyServers, overviewHeadline } from '../../../../src/status-text/headline.ts'
 import { failoverGuideRegion } from '../../../../web/console/failover-guide-region.ts'
 import { meshHeadline } from '../../../../web/console/mesh-headline.ts'
 import { RUSSIAN } from '../../../../web/console/i18n/messages.ru.ts'
@@ -224,4 +224,13 @@ describe('the failover guide', () => {
       failoverGuideRegion({ ...CLUSTER, regions: [region('eu'), region('us', { status: 'unavailable' })] }),
     ).toBe('us')
   })
+})
+
+it('[HEALTH-3] the overview names each unhealthy server and its reason, even one from a newer version', () => {
+  const server = { name: '10.0.0.4:8081', region: 'eu', status: 'alive', isSelf: false } as const
+  const servers = [server, { ...server, problem: 'store' }, { ...server, problem: 'disk' }]
+  expect(describeUnhealthyServers({ servers }, ENGLISH.summary)).toEqual([
+    'eu (10.0.0.4:8081) is unhealthy: it cannot use the store.',
+    'eu (10.0.0.4:8081) is unhealthy: disk.',
+  ])
 })

@@ -13,6 +13,7 @@ import {
   DEFAULT_TIMEOUT_MS,
   type TlsOptions,
 } from '../options.ts'
+import { writeTimestamps } from './write-timestamps.ts'
 
 const { errors, policies, types } = cassandra
 
@@ -50,7 +51,8 @@ export async function connect(options: CassandraOptions, runtime: Runtime, log: 
       const localDataCenter =
         options.localDataCenter ?? (await detectDataCenter(options, sslOptions, runtime, log))
       const policy = new LocalFirstPolicy(localDataCenter, runtime)
-      const connectResult = await open(options, sslOptions, policy, deadline, log)
+      const client = newClient(options, sslOptions, policy, runtime, log)
+      const connectResult = await open(client, options, policy, deadline)
       if ('connection' in connectResult) return connectResult.connection
       reason = connectResult.reason ?? reason
       await backOff({ hosts, reason, remedy })
@@ -67,13 +69,11 @@ export async function connect(options: CassandraOptions, runtime: Runtime, log: 
 type ConnectResult = { readonly connection: Connection } | { readonly reason: string | undefined }
 
 async function open(
+  client: cassandra.Client,
   options: CassandraOptions,
-  sslOptions: cassandra.ClientOptions['sslOptions'],
   policy: LocalFirstPolicy,
   deadline: Deadline,
-  log: Logger,
 ): Promise<ConnectResult> {
-  const client = newClient(options, sslOptions, policy, log)
   const connectPromise = client.connect()
   try {
     await within(deadline, 'connecting', connectPromise)
@@ -111,7 +111,7 @@ async function detectDataCenter(
   const deadline = runtime.deadline(DATA_CENTER_PROBE_TIMEOUT_MS)
   const probeDataCenter = async (contactPoint: string) => {
     const policy = new LocalFirstPolicy(undefined, runtime)
-    const client = newClient({ ...options, contactPoints: [contactPoint] }, sslOptions, policy, log)
+    const client = newClient({ ...options, contactPoints: [contactPoint] }, sslOptions, policy, runtime, log)
     const connectPromise = client.connect()
     try {
       await within(deadline, 'connecting', connectPromise)
@@ -139,6 +139,7 @@ function newClient(
   options: CassandraOptions,
   sslOptions: cassandra.ClientOptions['sslOptions'],
   policy: LocalFirstPolicy,
+  runtime: Runtime,
   log: Logger,
 ): cassandra.Client {
   const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS
@@ -156,6 +157,7 @@ function newClient(
       : { authProvider: new cassandra.auth.PlainTextAuthProvider(username, password) }),
     policies: {
       loadBalancing: policy,
+      timestampGeneration: writeTimestamps(runtime),
       reconnection: new policies.reconnection.ExponentialReconnectionPolicy(
         INITIAL_RECONNECT_MS,
         MAX_RECONNECT_MS,

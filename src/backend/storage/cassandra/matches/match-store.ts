@@ -47,7 +47,7 @@ export class CassandraMatchStore implements MatchStore, MatchScanner {
   readonly #deps: MatchStoreDeps
   readonly #cql: ReturnType<typeof statements>
   readonly #retryBudget = new RetryBudget()
-  /** Serial reads of one row contend with each other, so each server checks its own missing rows in turn. */
+  /** Conditional writes to one row contend with each other, so each server checks its own missing rows in turn. */
   readonly #checkPrefix: string
   #checks = 0
 
@@ -137,9 +137,10 @@ export class CassandraMatchStore implements MatchStore, MatchScanner {
     return { rows, next: page.next }
   }
 
+  /** The row does not exist, so this write never applies. Unlike a read, it fails on a server that may only read. */
   async check(deadline: Deadline): Promise<void> {
     const key = `${this.#checkPrefix} ${this.#checks++ % CHECKED_ROWS}`
-    await this.read('match_cursors', key, 'serial', deadline)
+    await this.compareAndSet('match_cursors', key, 1, { version: 2, data: '' }, deadline)
   }
 
   /** Sends a conditional write. The write is resent only if the previous attempt is known to have written nothing. */

@@ -18,8 +18,10 @@ export const ASYNC_SITUATIONS = [
   'turn notified after a failure',
 ] as const
 
-/** Covers the errors of the servers' clocks, which can jump by an hour, and the slowest retry of a webhook. */
+/** Covers the slowest retry of a webhook. */
 export const TOLERANCE_MS = 3 * HOUR_MS
+/** Downtime is measured from a row that the servers renew about once a minute. */
+const MAX_EARLY_MS = 5 * 60_000
 
 /** Work that the servers must do even if nobody is connected. */
 export interface Duty {
@@ -161,7 +163,7 @@ export class AsyncHistory {
     if (this.downtimeMs > turn.downtimeMs) this.count('timer survived downtime')
 
     const earlyMs = turn.uptimeMs + (turn.turnMs ?? Infinity) - this.#uptimeMs
-    if (earlyMs > TOLERANCE_MS)
+    if (earlyMs > MAX_EARLY_MS)
       this.fail('an outage cost a turn', `${eventName(matchId, turn.turn)} ended ${earlyMs} ms early`)
   }
 }

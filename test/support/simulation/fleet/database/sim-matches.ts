@@ -114,7 +114,7 @@ interface SimMatchStoreDeps extends CoordinatorDeps {
   readonly tables: MatchTables
   /** The value of `CASSANDRA_CONSISTENCY`. */
   readonly consistency: Consistency
-  /** The clock of the server's machine, from which the driver takes its write timestamps. */
+  /** The server's clock, from which plain writes take their timestamps. */
   readonly clock: Pick<SimClock, 'wallMs'>
 }
 
@@ -161,7 +161,6 @@ export class SimMatchStore implements MatchStore {
   putEntry(table: EntryTable, partition: string, entry: Entry & Expiring, deadline: Deadline): Promise<void> {
     const { tables, clock } = this.#deps
     const name = STATEMENT_NAMES[table].write
-    // The driver's timestamps always increase within one process, even if the clock jumps back.
     const timestampUs = Math.max(this.#lastTimestampUs + 1, Math.floor(clock.wallMs() * 1_000))
     this.#lastTimestampUs = timestampUs
     const { key, value, ttlMs = ENTRY_TTL_MS[table] } = entry
@@ -186,7 +185,12 @@ export class SimMatchStore implements MatchStore {
   }
 
   check(deadline: Deadline): Promise<void> {
-    return this.#read('check store', 'QUORUM', deadline, () => {})
+    // The real check is a conditional write that never applies, so it fails whenever such writes do.
+    const { link, simProcess } = this.#deps
+    const read = () => this.#read('check store', 'QUORUM', deadline, () => {})
+    return link?.blocked.includes('conditional write')
+      ? link.send(simProcess, 'conditional write', read)
+      : read()
   }
 
   get #nowMs(): number {

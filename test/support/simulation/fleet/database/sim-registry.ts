@@ -17,7 +17,6 @@ import type { StatementKind, StoreLink } from './store-link.ts'
 
 interface TimedRow extends RegistryRow {
   readonly endsAtMs: number
-  readonly timestampMs: number
   /** True if the lease has ever expired, or if the server was slow to acquire its first lease. */
   readonly hadGap: boolean
 }
@@ -36,6 +35,10 @@ export function lapsedRegions(table: RegistryTable, regions: readonly string[], 
   const registered = listRegions(rows)
   const lapsed = listRegions(rows.filter(({ endsAtMs, hadGap }) => hadGap || endsAtMs <= nowMs))
   return new Set(regions.filter((region) => lapsed.includes(region) || !registered.includes(region)))
+}
+
+export function readRegistry(table: RegistryTable, nowMs: number): RegistryContent {
+  return parseRegistryRows([...table.values()].filter(({ endsAtMs }) => endsAtMs > nowMs))
 }
 
 const RESPONSE_MS = 4
@@ -69,14 +72,13 @@ export function runStatement<T>(
 interface SimRegistryDeps extends StatementDeps {
   readonly table: RegistryTable
   readonly link?: StoreLink
-  /** If set, the timestamps of lease renewals come from this clock, as the driver's do, and not from the store's. */
-  readonly writerClock?: Pick<SimClock, 'wallMs'>
+  /** The store's clock shows the true time. */
+  readonly clock?: Pick<SimClock, 'trueMs'>
 }
 
 /** One server's connection to the registry. Calls fail while the server cannot reach a quorum. */
 export class SimServerRegistry implements ServerRegistry {
   readonly #deps: SimRegistryDeps
-  #lastTimestampMs = 0
 
   constructor(deps: SimRegistryDeps) {
     this.#deps = deps
@@ -84,33 +86,32 @@ export class SimServerRegistry implements ServerRegistry {
 
   renewLease(server: ServerLease, forMs: number): Promise<void> {
     const last = toLastRenewalRow(server)
-    // The driver's timestamps never decrease within one process.
-    const timestampMs = Math.max(this.#lastTimestampMs, this.#deps.writerClock?.wallMs() ?? 0)
-    this.#lastTimestampMs = timestampMs
     return this.#statement('write', (nowMs) => {
-      this.#put(toLeaseRow(server), nowMs, nowMs + forMs, timestampMs)
-      if (last) this.#put(last, nowMs, Infinity, timestampMs)
+      this.#put(toLeaseRow(server), nowMs, nowMs + forMs)
+      if (last) this.#put(last, nowMs, Infinity)
     })
   }
 
   read(): Promise<RegistryContent> {
-    return this.#statement('read', (nowMs) =>
-      parseRegistryRows([...this.#deps.table.values()].filter(({ endsAtMs }) => endsAtMs > nowMs)),
-    )
+    return this.#statement('read', (nowMs) => readRegistry(this.#deps.table, nowMs))
+  }
+
+  /** A node knows its time without any replica, so this call takes no place in the database's queue. */
+  readClocks() {
+    const { link, simProcess, clock, health, dc } = this.#deps
+    if (!link || !clock || health.out.has(dc)) return []
+    return [{ node: dc, nowMs: link.send(simProcess, 'read', async () => clock.trueMs()) }]
   }
 
   put(row: RegistryRow): Promise<void> {
     return this.#statement('conditional write', (nowMs) => this.#put(row, nowMs, Infinity))
   }
 
-  #put(row: RegistryRow, nowMs: number, endsAtMs: number, timestampMs = 0): void {
+  #put(row: RegistryRow, nowMs: number, endsAtMs: number): void {
     const { table } = this.#deps
     const before = table.get(row.name)
-    // Even an expired row hides the writes that have lower timestamps.
-    if (before && before.timestampMs > timestampMs) return
-
     const hadGap = before ? before.hadGap || before.endsAtMs <= nowMs : nowMs > FIRST_LEASE_MS
-    table.set(row.name, { ...row, endsAtMs, timestampMs, hadGap })
+    table.set(row.name, { ...row, endsAtMs, hadGap })
   }
 
   #statement<T>(kind: StatementKind, execute: (nowMs: number) => T): Promise<T> {

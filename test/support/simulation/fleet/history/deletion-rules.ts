@@ -9,7 +9,6 @@ import {
   type ObservedSession,
 } from './history.ts'
 import type { HistoryDeps } from './history-index.ts'
-import { clockCatchUpMs } from './session-rules.ts'
 
 /** Checks that only erasure or retention deletes a session, and that a deleted session stays deleted. */
 export function* checkDeletions(history: HistoryDeps): Findings {
@@ -28,15 +27,11 @@ function* checkDeletionCause(history: HistoryDeps, stored: StoredSession): Findi
   if (deletionStartedMs === Infinity) return
   // A deletion marker can delete a session that is inserted after the marker was written. This happens if the insert
   // was delayed, or if a server with a slow clock reused the idempotency key.
-  if (
-    deletionStartedMs < insertedMs &&
-    session.startedAtMs <= deletionStartedMs + tolerance.skewMs + tolerance.jumpMs
-  )
-    return
+  if (deletionStartedMs < insertedMs && session.startedAtMs <= deletionStartedMs + tolerance.skewMs) return
   const isErased = findErasures(history.operations, session.userId).some(
     (erasure) => erasure.startedMs <= deletionStartedMs && insertedMs <= erasureEndMs(erasure),
   )
-  const maxServerClockMs = deletionStartedMs + tolerance.skewMs + clockCatchUpMs(history, deletionStartedMs)
+  const maxServerClockMs = deletionStartedMs + tolerance.skewMs
   const isPastRetention = retentionMs > 0 && (endTime(session) ?? Infinity) + retentionMs <= maxServerClockMs
   if (!isErased && !isPastRetention)
     yield ['a session was deleted, but not by erasure or retention', describeStored(stored)]

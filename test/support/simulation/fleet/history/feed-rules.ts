@@ -73,12 +73,12 @@ const RELOCATED_WITHIN_MS = 5_000
  * wait for another request or for a failover.
  */
 function* checkLeftLostRegion(history: HistoryIndex, feed: Feed): Findings {
-  const { lost, skewMs, jumpMs } = history.tolerance
+  const { lost, skewMs } = history.tolerance
   if (!lost || !lost.knownAt.has(feed.server)) return
   const { region, knownFromMs } = lost
   if (feed.openedMs + RELOCATED_WITHIN_MS > knownFromMs || feed.closedMs < knownFromMs) return
   // The server that hosts the feed cannot take over the session if that server's region is drained.
-  if (wasDrained(history, feed.region, knownFromMs, skewMs + jumpMs)) return
+  if (wasDrained(history, feed.region, knownFromMs, skewMs)) return
   const last = feed.updates.findLast(({ atMs }) => atMs <= knownFromMs)
   if (last?.status === 'active' && last.region === region)
     yield ['a feed did not relocate its session out of a lost region', describe(feed)]

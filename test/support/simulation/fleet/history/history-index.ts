@@ -42,7 +42,7 @@ export function indexHistory(deps: HistoryDeps) {
     final.set(sessionId, stored.session)
     relocations.set(sessionId, stored.relocations)
   }
-  const { skewMs, jumpMs, requestMs } = tolerance
+  const { skewMs, requestMs } = tolerance
   const allObservations = operations.flatMap((operation): Observation[] =>
     extractSessions(operation).map((session) => ({ operation, session })),
   )
@@ -108,7 +108,7 @@ export function indexHistory(deps: HistoryDeps) {
     })
     return otherStarts
       .map(({ startedMs }) => startedMs)
-      .filter((startedMs) => startedMs > startedAtMs - skewMs - jumpMs - requestMs)
+      .filter((startedMs) => startedMs > startedAtMs - skewMs - requestMs)
   }
 
   /** The earliest time at which the session may have ended. */
@@ -116,7 +116,7 @@ export function indexHistory(deps: HistoryDeps) {
     const session = final.get(sessionId)
     const exits = (byInput.get(`exit ${sessionId}`) ?? []).map(({ startedMs }) => startedMs)
     const starts = sessionSettings.policy === 'replace' ? replacingStartTimes(sessionId, userId) : []
-    const expiry = session?.status === 'expired' ? session.exitedAtMs - skewMs - jumpMs : Infinity
+    const expiry = session?.status === 'expired' ? session.exitedAtMs - skewMs : Infinity
     return Math.min(expiry, deletions.deletionStartedMs(sessionId), ...exits, ...starts)
   }
 

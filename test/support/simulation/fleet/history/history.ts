@@ -83,8 +83,6 @@ export type Findings = Iterable<readonly [rule: FleetRule, detail: string]>
 export interface Tolerance {
   /** The maximum clock skew of a server. */
   readonly skewMs: number
-  /** The largest clock jump that a running server experienced. */
-  readonly jumpMs: number
   /**
    * True if session lists are allowed to be stale, as with LOCAL_QUORUM. A response about a single session must never
    * be stale.

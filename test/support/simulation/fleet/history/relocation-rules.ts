@@ -26,7 +26,6 @@ const DRAIN_CACHE_MS = 15_000
 function* checkReasons(history: HistoryIndex, sessionId: string): Findings {
   const { tolerance, operations } = history
   const userId = history.final.get(sessionId)?.userId ?? ''
-  const clockMs = tolerance.skewMs + tolerance.jumpMs
   const homes = new Set<string>()
   for (const relocation of history.relocations.get(sessionId)?.toReversed() ?? []) {
     const isRequested = operations.some(
@@ -34,16 +33,17 @@ function* checkReasons(history: HistoryIndex, sessionId: string): Findings {
         input.kind === 'relocate' &&
         input.sessionId === sessionId &&
         input.to === relocation.to &&
-        startedMs <= relocation.atMs + clockMs,
+        startedMs <= relocation.atMs + tolerance.skewMs,
     )
     const isRescued =
       tolerance.unavailableRegions.has(relocation.from) &&
-      (history.mayHaveFeed(sessionId, relocation.atMs, clockMs) ||
+      (history.mayHaveFeed(sessionId, relocation.atMs, tolerance.skewMs) ||
         history.findStarts(userId).some((start) => mayBeInFlight(start, relocation.atMs, tolerance)))
     const isEvacuated =
       tolerance.lapsedRegions.has(relocation.from) ||
-      wasDrained(history, relocation.from, relocation.atMs, clockMs)
-    const isReturn = homes.has(relocation.to) && history.mayHaveFeed(sessionId, relocation.atMs, clockMs)
+      wasDrained(history, relocation.from, relocation.atMs, tolerance.skewMs)
+    const isReturn =
+      homes.has(relocation.to) && history.mayHaveFeed(sessionId, relocation.atMs, tolerance.skewMs)
     if (isRescued || isEvacuated) homes.add(relocation.from)
     else if (!isRequested && !isReturn)
       yield ['a session relocated without a reason', `${sessionId}: ${JSON.stringify(relocation)}`]
@@ -51,11 +51,10 @@ function* checkReasons(history: HistoryIndex, sessionId: string): Findings {
 }
 
 /** A server can keep handling a request after the client has timed out, and can receive a request twice. */
-function mayBeInFlight(start: Operation, atMs: number, { skewMs, jumpMs, requestMs }: Tolerance): boolean {
-  const clockMs = skewMs + jumpMs
+function mayBeInFlight(start: Operation, atMs: number, { skewMs, requestMs }: Tolerance): boolean {
   const maxDurationMs = start.output.kind === 'unknown' ? requestMs : 0
-  const hasEnded = !start.isRepeated && start.endedMs + maxDurationMs < atMs - clockMs
-  return start.startedMs <= atMs + clockMs && !hasEnded
+  const hasEnded = !start.isRepeated && start.endedMs + maxDurationMs < atMs - skewMs
+  return start.startedMs <= atMs + skewMs && !hasEnded
 }
 
 /** Whether the region may have been drained at this time. */

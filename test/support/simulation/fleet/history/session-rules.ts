@@ -200,17 +200,6 @@ function* checkEndHasCause(history: HistoryIndex, sessionId: string): Findings {
   }
 }
 
-/** The rate at which `SteadyClock` catches up with a clock jump. */
-const CATCH_UP_RATE = 0.1
-
-/** Returns how much of a forward clock jump a server's `SteadyClock` may have applied by `atMs`. */
-export function clockCatchUpMs(
-  { tolerance, operations: [first] }: Pick<HistoryDeps, 'tolerance' | 'operations'>,
-  atMs: number,
-): number {
-  return tolerance.jumpMs === 0 || !first ? 0 : CATCH_UP_RATE * (atMs - first.startedMs)
-}
-
 /** A session expires exactly one TTL after its last activity. */
 export function* checkExpiry(history: HistoryIndex): Findings {
   for (const sessionId of history.sessionIds) {
@@ -249,14 +238,13 @@ function* checkExpiryMoment(
   const { sessionSettings, tolerance } = history
   const lastSeenMs = exitedAtMs - sessionSettings.ttlMs
   if (lastSeenMs === startedAtMs) return
-  const clockMs = tolerance.skewMs + tolerance.jumpMs
   const hasHeartbeat = history.heartbeats(sessionId).some(({ output, startedMs, isRepeated }) => {
     if (output.kind === 'session' && output.expiresAtMs === exitedAtMs) return true
     if (output.kind === 'session' && !isRepeated) return false
     const latestMs = startedMs + tolerance.requestMs
-    return startedMs - clockMs <= lastSeenMs && lastSeenMs <= latestMs + clockMs
+    return startedMs - tolerance.skewMs <= lastSeenMs && lastSeenMs <= latestMs + tolerance.skewMs
   })
-  if (!hasHeartbeat && !history.mayHaveFeed(sessionId, lastSeenMs, clockMs))
+  if (!hasHeartbeat && !history.mayHaveFeed(sessionId, lastSeenMs, tolerance.skewMs))
     yield [
       'a session did not expire exactly one TTL after its last activity',
       `${sessionId} at ${exitedAtMs}`,
@@ -266,10 +254,7 @@ function* checkExpiryMoment(
 function* checkNotExpiredEarly(history: HistoryIndex, sessionId: string, exitedAtMs: number): Findings {
   for (const { operation, session } of history.observations(sessionId)) {
     if (session.status !== 'expired') continue
-    if (
-      operation.endedMs + history.tolerance.skewMs + clockCatchUpMs(history, operation.endedMs) <
-      exitedAtMs
-    )
+    if (operation.endedMs + history.tolerance.skewMs < exitedAtMs)
       yield ['a session was reported as expired too early', describe(operation)]
   }
 }
@@ -286,7 +271,7 @@ export function* checkOneActive(history: HistoryIndex): Findings {
     const active = comparable.filter(({ status }) => status === 'active')
     if (active.length > 1) yield ['a user has two active sessions', `${userId}: ${JSON.stringify(active)}`]
     yield* checkNoOverlap(history, sessions)
-    if (history.tolerance.jumpMs === 0) yield* checkClockOrder(history, userId, comparable)
+    yield* checkClockOrder(history, userId, comparable)
   }
 }
 

@@ -49,8 +49,7 @@ function faultSwitches(
       else hosts.delete(name)
     }
   }
-  // A restart would undo `jump`, but not `skip`.
-  const shiftClock = (isOn: boolean) => clock.skip(isOn ? offsetMs : -offsetMs)
+  const shiftClock = (isOn: boolean) => clock.jump(isOn ? offsetMs : -offsetMs)
 
   return {
     dead: () => server.lose(),

@@ -15,7 +15,6 @@ const POLL_INTERVAL_MS = 1_000
 /** A player who has finished playing polls this much later, which keeps the end of a run cheap. */
 const FINISHED_POLL_DELAY_MS = 7_000
 const REPORT_INTERVAL_MS = 700
-const MAX_CLOCK_ERROR_MS = 10_000
 /** After one of these WebSocket close codes, the player needs a new session. */
 const SESSION_GONE = [1000, 4404]
 const LONGEST_JOIN_MS = 200
@@ -160,13 +159,7 @@ export class SimPlayer {
     } else if (this.#client.misbehaves(ACTION_PROBABILITIES.putWhileOpen)) await this.#createTicket()
     else if (ticket?.match?.status === 'lobby') await this.#waitInLobby(ticket.match)
     else if (ticket?.match) await this.#playTurn(ticket.match)
-    else if (ticket) {
-      // Cancel the ticket if a server with a fast clock created it. Such a ticket would not time out before the run
-      // ends.
-      const createdAtMs = history.tickets.get(this.name)?.createdAtMs ?? 0
-      const givesUp = isHealed && createdAtMs > history.nowMs + MAX_CLOCK_ERROR_MS
-      if (givesUp || this.#client.misbehaves(ACTION_PROBABILITIES.cancel)) await this.#cancel(ticket.number)
-    }
+    else if (ticket && this.#client.misbehaves(ACTION_PROBABILITIES.cancel)) await this.#cancel(ticket.number)
   }
 
   async #createTicket(): Promise<void> {

@@ -17,8 +17,6 @@ const STARTUP_MS = 4_000
 const HEAD_START_MS = 5_000
 /** Allows time for a reminder that is delayed because every member was connected, and for the sweep. */
 const FINISH_MS = 90_000
-/** As with a timer, a clock that is further off can delay or lose the reminder of a task. */
-const MAX_CLOCK_ERROR_MS = 5_000
 
 /** The other faults are those of the seed. */
 export function taskPlan(taskEnding: TaskEnding): Partial<FleetPlan> {
@@ -83,7 +81,7 @@ export class TaskFleet {
     this.#stopPlaying()
     // Delayed requests and writes can still add a task or an attempt.
     await this.#runFor(this.#world.plan.database.latestMs)
-    if (faults.jumpedMs <= MAX_CLOCK_ERROR_MS) await this.#expectAnswers()
+    await this.#expectAnswers()
     return this.#report()
   }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import { ServerHealth } from '../../../../../src/backend/regions/health/server-health.ts'
 import { silentLogger } from '../../../../../src/base/logger-port.ts'
 import { RegionHealth } from '../../../../../src/backend/regions/failover/region-health.ts'
 import { KnownServers } from '../../../../../src/backend/regions/discovery/known-servers.ts'
@@ -221,6 +222,7 @@ describe('region failure detection', () => {
     const rows: RegistryRow[] = []
     let readMs = 3_000
     const discovery = new ServerDiscovery({
+      health: new ServerHealth({ registry: {}, runtime, log: silentLogger }),
       registry: {
         renewLease: async () => {},
         async read() {

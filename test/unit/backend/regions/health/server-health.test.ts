@@ -1,0 +1,208 @@
+import { describe, expect, it } from '@jest/globals'
+import type { ServerLease } from '../../../../../src/backend/regions/discovery/server-registry.ts'
+import { setInitialTime } from '../../../../../src/backend/regions/health/clock-check.ts'
+import { ServerHealth } from '../../../../../src/backend/regions/health/server-health.ts'
+import { DeadlineExceededError } from '../../../../../src/base/errors.ts'
+import { silentLogger } from '../../../../../src/base/logger-port.ts'
+import { every } from '../../../../../src/base/runtime-port.ts'
+import { Scheduler } from '../../../../../src/lab/simulator/world/scheduler.ts'
+import { regionServer } from '../../../../support/region-server.ts'
+import { SimClock } from '../../../../support/simulation/world/sim-clock.ts'
+import { SimProcess, simRuntime } from '../../../../support/simulation/world/sim-process.ts'
+
+const MINUTE_MS = 60_000
+const HOUR_MS = 60 * MINUTE_MS
+const DESCRIPTOR = { ...regionServer('eu'), role: 'regional', queueDigests: {} } as const
+
+const fail = () => Promise.reject(new Error('the store is down'))
+
+/** Runs the health checks of several servers, whose store has one node for each entry of `nodeErrorsMs`. */
+function createCluster(nodeErrorsMs = [0]) {
+  const scheduler = new Scheduler()
+  const leases = new Map<string, ServerLease>()
+  const servers: { health: ServerHealth; simProcess: SimProcess }[] = []
+
+  function add(clockErrorMs = 0) {
+    const name = `server${servers.length}`
+    const simProcess = new SimProcess(name, scheduler)
+    const clock = new SimClock(scheduler)
+    clock.jump(clockErrorMs)
+    const runtime = simRuntime({ scheduler, seed: 1, simProcess, clock })
+    const leadMs = (nodeErrorsMs[0] ?? 0) - clockErrorMs
+    setInitialTime(runtime, { leadMs, errorMs: 0 }, [...leases.values()])
+
+    const faults = { call: async () => {}, isBusy: false, isInMesh: true }
+    const readClocks = () =>
+      nodeErrorsMs.map((errorMs) => ({ node: 'node', nowMs: Promise.resolve(clock.trueMs() + errorMs) }))
+    const idleMs = () => (faults.isBusy ? 0 : scheduler.nowMs)
+    const health = new ServerHealth({ registry: { readClocks }, idleMs, runtime, log: silentLogger })
+    const hasWitness = async () =>
+      servers.some((peer) => peer.health !== health && peer.simProcess.isRunning && peer.health.isWitness)
+    health.start({ hasWitness, isPartitioned: async () => false }, { isInOutage: false })
+
+    async function renewAndRead() {
+      const fields = { ...health.leaseFields, isInMesh: faults.isInMesh, renewedAt: runtime.wallNowMs() }
+      await health.observe(() => faults.call())
+      leases.set(name, { name, descriptor: DESCRIPTOR, meshAddress: name, ...fields })
+      await health.observe(() => faults.call())
+      const others = [...leases.values()].filter((lease) => lease.name !== name)
+      await health.compareLeases(others, async () => faults.isInMesh)
+    }
+    void every(
+      runtime,
+      new AbortController().signal,
+      () => renewAndRead().catch(() => {}),
+      () => 2_000,
+    )
+
+    servers.push({ health, simProcess })
+    return { health, faults, clock, runtime, simProcess, errorMs: () => runtime.wallNowMs() - clock.trueMs() }
+  }
+
+  /** Returns the problems that any server had in that time. */
+  async function run(ms: number): Promise<string[]> {
+    const seen = new Set<string>()
+    for (let passedMs = 0; passedMs < ms; passedMs += 500) {
+      await scheduler.runUntil(scheduler.nowMs + 500)
+      for (const { health } of servers) if (health.problem) seen.add(health.problem)
+    }
+    return [...seen]
+  }
+  return { add, run, nodeErrorsMs }
+}
+
+async function startPair(nodeErrorsMs?: number[]) {
+  const cluster = createCluster(nodeErrorsMs)
+  const [a, b] = [cluster.add(), cluster.add()]
+  await cluster.run(5_000)
+  return { ...cluster, a, b }
+}
+
+type Server = Awaited<ReturnType<typeof startPair>>['a']
+
+const FAULTS: [problem: string, set: (server: Server, isOn: boolean) => unknown][] = [
+  ['store', ({ faults }, isOn) => (faults.call = isOn ? fail : async () => {})],
+  ['slow', ({ faults, runtime }, isOn) => (faults.call = () => runtime.sleep(isOn ? 1_500 : 0))],
+  ['mesh', ({ faults }, isOn) => (faults.isInMesh = !isOn)],
+  ['clock', ({ clock }, isOn) => clock.jump(isOn ? HOUR_MS : -HOUR_MS)],
+]
+
+describe.each(FAULTS)('the problem "%s"', (problem, setFault) => {
+  it('[HEALTH-1] makes its server unhealthy until it ends', async () => {
+    const { a, b, run } = await startPair()
+    setFault(a, true)
+    await run(10_000)
+    expect([a.health.problem, b.health.problem]).toEqual([problem, undefined])
+
+    setFault(a, false)
+    await run(15_000)
+    expect(await run(MINUTE_MS)).toEqual([])
+  })
+
+  it.each(FAULTS)(
+    '[HEALTH-2] leaves one server healthy if the other has the problem "%s"',
+    async (_, setOther) => {
+      const { a, b, run } = await startPair()
+      setFault(a, true)
+      await run(20_000)
+      setOther(b, true)
+      await run(10_000)
+      for (let second = 0; second < 30; second++) {
+        await run(1_000)
+        expect([a.health.problem, b.health.problem]).toContain(undefined)
+      }
+    },
+  )
+
+  if (problem !== 'store')
+    it('[HEALTH-2] stops counting when the last healthy server dies', async () => {
+      const { a, b, run } = await startPair()
+      setFault(a, true)
+      await run(20_000)
+      b.simProcess.kill()
+      await run(8_000)
+      expect(await run(MINUTE_MS)).toEqual([])
+    })
+})
+
+describe('the store', () => {
+  it('[HEALTH-2] makes no server unhealthy if it fails for all, even if one notices the recovery late', async () => {
+    const { a, b, run } = await startPair()
+    a.faults.call = b.faults.call = fail
+    expect(await run(MINUTE_MS)).toEqual([])
+    a.faults.call = async () => {}
+    expect(await run(7_000)).toEqual([])
+  })
+
+  it('[HEALTH-2] does not count as slow or failing while players keep the server busy', async () => {
+    const { a, run } = await startPair()
+    a.faults.isBusy = true
+    a.faults.isInMesh = false
+    a.faults.call = () => a.runtime.sleep(1_500)
+    expect(await run(MINUTE_MS)).toEqual([])
+    a.faults.call = () => a.runtime.sleep(4_000).then(() => Promise.reject(new DeadlineExceededError('late')))
+    expect(await run(MINUTE_MS)).toEqual([])
+  })
+
+  it('[HEALTH-1] keeps a server unhealthy while its link flaps', async () => {
+    const { a, run } = await startPair()
+    a.faults.call = async () => (a.runtime.monotonicNowMs() % 8_000 < 4_000 ? fail() : undefined)
+    await run(30_000)
+    for (let second = 0; second < 30; second++) expect(await run(500)).toEqual(['store'])
+  })
+})
+
+describe.each([MINUTE_MS, -MINUTE_MS, HOUR_MS, -HOUR_MS])('a clock that is %d ms off', (errorMs) => {
+  it("[HEALTH-4] never becomes its server's time, whether it jumps or is wrong from the start", async () => {
+    const { a, add, run } = await startPair()
+    a.clock.jump(errorMs)
+    const late = add(errorMs)
+    for (const ms of [0, 1_000, 5 * MINUTE_MS]) {
+      await run(ms)
+      expect([a.errorMs(), late.errorMs()]).toEqual([0, 0])
+    }
+    expect([a.health.problem, late.health.problem]).toEqual(['clock', 'clock'])
+
+    for (const { clock } of [a, late]) clock.correct()
+    await run(2_000)
+    expect(await run(MINUTE_MS)).toEqual([])
+    expect([a.errorMs(), late.errorMs(), a.runtime.clockUncertaintyMs()]).toEqual([0, 0, 0])
+  })
+
+  it.each([1, 2, 3])('[HEALTH-5] on one of %d store nodes affects no server', async (count) => {
+    const { a, add, run, nodeErrorsMs } = await startPair(Array.from({ length: count }, () => 0))
+    nodeErrorsMs[count - 1] = errorMs
+    expect(await run(MINUTE_MS)).toEqual([])
+    const late = add()
+    expect(await run(MINUTE_MS)).toEqual([])
+    expect([a.errorMs(), late.errorMs()]).toEqual([0, 0])
+  })
+
+  it('[HEALTH-4] is corrected if the server saw no jump, as after a pause of its virtual machine', async () => {
+    const { a, run } = await startPair()
+    a.runtime.clock.correct(errorMs)
+    await run(4_000)
+    expect(a.errorMs()).toBe(0)
+  })
+})
+
+it('[HEALTH-5] servers follow a lasting jump that the store shares, but let nothing expire early', async () => {
+  const { a, b, run, nodeErrorsMs } = await startPair()
+  nodeErrorsMs[0] = HOUR_MS
+  for (const { clock } of [a, b]) clock.jump(HOUR_MS)
+  expect(await run(MINUTE_MS)).toEqual([])
+  for (const { errorMs, runtime } of [a, b]) {
+    expect(errorMs()).toBe(HOUR_MS)
+    expect(runtime.clockUncertaintyMs()).toBeGreaterThan(HOUR_MS - 5_000)
+  }
+})
+
+it("[HEALTH-5] a laptop's servers stay healthy after it sleeps, even if the store's clock stood still", async () => {
+  const { a, b, run, nodeErrorsMs } = await startPair()
+  for (const { simProcess } of [a, b]) simProcess.pause()
+  await run(10 * MINUTE_MS)
+  nodeErrorsMs[0] = -10 * MINUTE_MS
+  for (const { simProcess } of [a, b]) simProcess.resume()
+  expect(await run(MINUTE_MS)).toEqual([])
+  expect([a.errorMs(), b.errorMs()]).toEqual([0, 0])
+})
