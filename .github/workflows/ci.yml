@@ -72,6 +72,7 @@ jobs:
       - run: sudo env "PATH=$PATH" CI=true npm run test:full
       # A campaign of this size also fails if a kind of fault or a crash point never occurred.
       - run: sudo env "PATH=$PATH" npm run test:simulation -- --seeds 300 --once --jobs 4
+      - run: sudo env "PATH=$PATH" npm run test:simulation -- liveness --seeds 300 --once --jobs 4
 
   macos:
     runs-on: macos-15

@@ -63,6 +63,8 @@ export const NO_STUDIO: Studio = {
 const REGION_SITES: readonly DataCenter[] = ['dc3', 'dc2', 'dc1']
 /** Sweeps run often enough to repair all damage from faults before a run ends. */
 const FAST_SWEEP: SweepOptions = { pageSize: 100, concurrency: 8, pauseMs: 100, passIntervalMs: 8_000 }
+/** About one pass per server in a liveness run, which would otherwise spend much of its time on sweeps. */
+const RARE_SWEEP: SweepOptions = { ...FAST_SWEEP, passIntervalMs: 90_000 }
 const SHORTEST_DOWNTIME_MS = 50
 const LONGEST_DOWNTIME_MS = 5_000
 const SLOWEST_CLOCK = 0.9998
@@ -243,7 +245,7 @@ export class FleetServer {
       runtime,
       events: noMetrics,
       log,
-      sweep: FAST_SWEEP,
+      sweep: plan.liveness ? RARE_SWEEP : FAST_SWEEP,
     })
     const client = network.client(simProcess)
     const address = `${this.name}:${MESH_PORT}`

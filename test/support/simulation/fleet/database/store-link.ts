@@ -5,7 +5,8 @@ export const STATEMENT_KINDS = ['read', 'write', 'conditional write'] as const
 export type StatementKind = (typeof STATEMENT_KINDS)[number]
 
 const ERROR_MS = 5
-const TIMEOUT_MS = 2_000
+/** The default of `CASSANDRA_TIMEOUT_SECONDS`. */
+const TIMEOUT_MS = 5_000
 
 /** One machine's connection to the database. Its faults affect no other server, and survive a restart. */
 export class StoreLink {

@@ -79,7 +79,7 @@ function randomParameters(random: RandomStream, name: FaultName): Partial<Planne
     case 'no conditional writes':
       return { isSilent }
     case 'slow store':
-      return { latencyMs: pick(random, [500, 1_000, 1_800, 2_800, 6_000]) }
+      return { latencyMs: pick(random, [500, 1_000, 1_800, 2_800, 4_500]) }
     case 'mostly paused':
       return { downMs: pick(random, [900, 2_500, 8_000]), upMs: pick(random, [50, 300]) }
     case 'flapping store':

@@ -1,0 +1,28 @@
+import { expect, it } from '@jest/globals'
+import { checkFleetSeed } from '../../../support/simulation/fleet/fleet-seeds.ts'
+import { livenessPlan } from '../../../support/simulation/fleet/liveness/liveness-plan.ts'
+import type { PlannedFault } from '../../../support/simulation/fleet/liveness/planned-server.ts'
+
+const HOUR_MS = 3_600_000
+const LATER = { onset: 'while running', atMs: 15_000 } as const
+
+const FAULTS: PlannedFault[] = [
+  { ...LATER, name: 'dead' },
+  { ...LATER, name: 'no store' },
+  { ...LATER, name: 'clock jump reversed', offsetMs: HOUR_MS, downMs: 1_000 },
+  { name: 'clock ahead', onset: 'from boot', atMs: 0, offsetMs: HOUR_MS },
+]
+
+it.each(FAULTS)(
+  '[SIM-40] players keep playing if the only main server has the fault "$name"',
+  async (fault) => {
+    const plan = livenessPlan([
+      { name: 'main', region: 'main', dc: 'dc1', fault },
+      { name: 'eu', region: 'eu', dc: 'dc2' },
+      { name: 'us', region: 'us', dc: 'dc3' },
+    ])
+
+    const { violations } = await checkFleetSeed(1, { seconds: 0, twice: false, plan })
+    expect(violations).toEqual([])
+  },
+)
