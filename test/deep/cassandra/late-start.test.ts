@@ -49,16 +49,18 @@ it('[CAS-43] createServer stops waiting when its signal aborts', async () => {
 
 it('[CAS-43] a server gives up on a port that never responds', async () => {
   using cleanup = new DisposableStack()
-  const silent = createTcpServer((socket) => cleanup.defer(() => void socket.destroy()))
+  const silent = createTcpServer((socket) => socket.on('error', () => {}).resume())
   cleanup.defer(() => void silent.close())
   await once(silent.listen(0, '127.0.0.1'), 'listening')
 
-  const config = loadConfig({
+  await using cluster = new ProcessCluster({
+    STORAGE: 'cassandra',
     CASSANDRA_HOSTS: `127.0.0.1:${(silent.address() as AddressInfo).port}`,
     STORAGE_WAIT_SECONDS: '0.5',
-    LOG_LEVEL: 'error',
   })
-  await expect(createServer(config)).rejects.toThrow('within 0.5 s (no response)')
+  const server = await cluster.spawnServer()
+  expect(await server.exited).toBe(1)
+  expect(server.log()).toContain('within 0.5 s (no response)')
 })
 
 it('[CAS-43] a server waits if the schema has a quorum but the cluster secret has none', async () => {
