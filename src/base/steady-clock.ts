@@ -17,7 +17,7 @@ interface ClockSources {
 }
 
 /**
- * A wall clock that ignores a jump of the system clock at first, so a jump that is reversed leaves no trace.
+ * A wall clock that ignores a jump of the system clock at first, and forgets a jump that is reversed.
  *
  * If the jump lasts, either the old time or the new time could be wrong, so the clock keeps both as bounds. Timestamps
  * use the upper bound, so they never decrease. Expiry checks use the lower bound, so nothing expires early. The gap
@@ -30,6 +30,7 @@ export class SteadyClock {
   #systemOffset: number
   #maxOffset: number
   #minOffset: number
+  #offsetBeforeJump = Infinity
   #followsSystemFromMs = -Infinity
   #readAtMs: number
   #lastNowMs = 0
@@ -43,7 +44,7 @@ export class SteadyClock {
     this.#minOffset = this.#systemOffset
   }
 
-  /** Returns whole milliseconds since the Unix epoch. Only `correct` can make the value decrease. */
+  /** Returns whole milliseconds since the Unix epoch. The value decreases only when a wrong time is corrected. */
   nowMs(): number {
     const elapsedMs = this.#read()
     this.#lastNowMs = Math.max(this.#lastNowMs, Math.floor(elapsedMs + this.#maxOffset))
@@ -76,8 +77,12 @@ export class SteadyClock {
   /** Moves the clock to a time that is known to be right, which leaves no uncertainty. */
   correct(byMs: number): void {
     this.distrustSystem()
-    this.#maxOffset += byMs
-    this.#minOffset = this.#maxOffset
+    this.#reset(this.#maxOffset + byMs)
+  }
+
+  #reset(offset: number): void {
+    this.#maxOffset = offset
+    this.#minOffset = offset
     this.#lastNowMs = 0
   }
 
@@ -88,6 +93,8 @@ export class SteadyClock {
     this.#systemOffset = offset
     if (Math.abs(change) > JUMP_THRESHOLD_MS) {
       this.#followsSystemFromMs = Math.max(this.#followsSystemFromMs, elapsedMs + this.#jumpDelayMs)
+      if (this.#maxOffset - this.#minOffset < JUMP_THRESHOLD_MS) this.#offsetBeforeJump = this.#maxOffset
+      else if (Math.abs(offset - this.#offsetBeforeJump) < JUMP_THRESHOLD_MS) this.#reset(offset)
       this.#sources.onJump(change)
     } else {
       // A small change is normal clock drift, so apply it to both bounds.

@@ -57,7 +57,6 @@ function* describeSkew(machine: string, skew: number): Generator<Finding> {
   yield {
     severity: isSkewed(skew) ? 'error' : 'warn',
     message: `the clock of ${machine} is ${(sizeMs / 1_000).toFixed(1)} s ${skew > 0 ? 'ahead of' : 'behind'} the store's clock`,
-    remedy:
-      'synchronize the clocks with NTP; if this message remains after that, restart the process that it names',
+    remedy: "synchronize the clocks with NTP; if every server is off by the same time, fix Cassandra's clock",
   }
 }

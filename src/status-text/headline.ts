@@ -41,11 +41,11 @@ export function unavailableRegions({ regions }: Cluster): ConsoleRegion[] {
 
 /** Returns a sentence for each unhealthy server. */
 export function describeUnhealthyServers(
-  { servers }: Pick<Cluster, 'servers'>,
+  { unhealthyServers = [] }: Partial<Cluster>,
   messages: SummaryMessages,
 ): string[] {
-  return servers.flatMap(({ name, region, problem }) =>
-    problem ? messages.unhealthy(`${region} (${name})`, problem) : [],
+  return unhealthyServers.map(({ name, region, problem }) =>
+    messages.unhealthy(`${region} (${name})`, problem),
   )
 }
 

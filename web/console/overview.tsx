@@ -172,7 +172,7 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
   const { audit, connectedPlayers } = clusterState
   const regions = countedRegions(clusterState)
   const hasOutage =
-    unavailableRegions(clusterState).length > 0 || clusterState.servers.some(({ problem }) => problem)
+    unavailableRegions(clusterState).length > 0 || Boolean(clusterState.unhealthyServers?.length)
   const unavailable = regions.filter(({ status }) => status === 'unavailable').length
   const isStalled = demoState !== undefined && hasStalledPlayers(demoState)
   const available = regions.filter(({ status }) => status === 'available').length

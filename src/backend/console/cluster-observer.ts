@@ -1,13 +1,14 @@
 import { OperatingError } from '../../base/errors.ts'
 import { runGuarded, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { Mesh, MeshMember } from '../regions/discovery/mesh-port.ts'
+import type { ServerLease } from '../regions/discovery/server-registry.ts'
 import type { RegionHealth } from '../regions/failover/region-health.ts'
 import type { RegionClient } from '../regions/ports.ts'
 import { sessionsByServer, totalCapacity } from '../regions/region-load.ts'
 import type { RegionInstance } from '../regions/region.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import { HttpProber } from './http-prober.ts'
-import type { ConsoleRegion, ConsoleServer } from './state.ts'
+import type { ConsoleRegion, ConsoleServer, UnhealthyServer } from './state.ts'
 
 const PING_INTERVAL_MS = 500
 const COUNT_INTERVAL_MS = 1_000
@@ -19,7 +20,7 @@ const DESCRIPTOR_TIMEOUT_MS = 10_000
 
 export interface ClusterObserverDeps {
   readonly servers: { list(): readonly RegionInstance[] }
-  readonly mesh: Pick<Mesh, 'members' | 'ping'>
+  readonly mesh: Pick<Mesh, 'members' | 'ping'> & { readonly leases?: readonly ServerLease[] | undefined }
   readonly client: Pick<RegionClient, 'send'>
   readonly regionHealth: Pick<RegionHealth, 'expected' | 'removed'>
   readonly store: Pick<SessionStore, 'countActive'>
@@ -108,9 +109,18 @@ export class ClusterObserver {
         isSelf,
         ...(descriptor && { role: descriptor.role, region: descriptor.region }),
         ...(descriptor?.version !== undefined && { version: descriptor.version }),
-        ...(status === 'alive' && descriptor?.problem && { problem: descriptor.problem }),
         ...(descriptor?.playerUrl !== undefined && { url: descriptor.playerUrl }),
       }))
+  }
+
+  /** A server reports its problem in its lease and in the mesh, because either can be what it has lost. */
+  unhealthyServers(): UnhealthyServer[] {
+    const { mesh } = this.#deps
+    const reports = [...(mesh.leases ?? []), ...mesh.members().filter(isLive)]
+    const latest = new Map(reports.map(({ name, descriptor }) => [name, descriptor]))
+    return [...latest].flatMap(([name, descriptor]) =>
+      descriptor?.problem ? { name, region: descriptor.region, problem: descriptor.problem } : [],
+    )
   }
 
   /**

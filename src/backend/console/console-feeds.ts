@@ -264,6 +264,7 @@ export class ConsoleFeeds {
         ({ isMain, status, sessions }) => !isMain || status === 'unavailable' || sessions,
       ),
       servers: observer.servers(),
+      unhealthyServers: observer.unhealthyServers(),
       audit: stats?.audit() ?? { checked: 0, lost: [], servers: 0 },
       connectedPlayers: stats?.connectedPlayers(),
     }

@@ -23,6 +23,7 @@ export interface Cluster {
   }
   readonly regions: readonly ConsoleRegion[]
   readonly servers: readonly ConsoleServer[]
+  readonly unhealthyServers?: readonly UnhealthyServer[]
   readonly audit: ClusterAudit
   /** The number of players with an open WebSocket. Omitted until a server has reported it. */
   readonly connectedPlayers?: number | undefined
@@ -59,14 +60,18 @@ export interface ConsoleRegion {
   readonly longitude?: number
 }
 
+export interface UnhealthyServer {
+  readonly name: string
+  readonly region: string
+  readonly problem: string
+}
+
 export interface ConsoleServer {
   readonly name: string
   readonly role?: 'main' | 'regional'
   readonly region?: string
   readonly version?: string
   readonly status: 'alive' | 'suspect' | 'dead' | 'left'
-  /** Why the server is unhealthy. Omitted if it is healthy. */
-  readonly problem?: string
   readonly isSelf: boolean
   /** The URL of this server's console. */
   readonly url?: string

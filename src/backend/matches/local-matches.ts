@@ -1,7 +1,7 @@
 import { type Deadline, every, runGuarded } from '../../base/runtime-port.ts'
 import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { LocalMatch, type LocalMatchDeps } from './local-match.ts'
-import { type Match } from './match.ts'
+import type { Match } from './match.ts'
 import type { MatchReadLevel, Players } from './ports.ts'
 import { isCurrentMember, isNonmember } from './roster.ts'
 import { needsCatchUp } from './writes/catch-up.ts'

@@ -147,7 +147,7 @@ async function openTracer(
 }
 
 function logClockJump(jumpMs: number, log: Logger): void {
-  log.warn("the system clock jumped; this server ignores that unless it lasts and the store's clock agrees", {
+  log.warn('the system clock jumped; this server ignores that unless it lasts and the other clocks agree', {
     jump_seconds: Math.round(jumpMs / 1000),
     remedy: 'check time synchronization',
   })

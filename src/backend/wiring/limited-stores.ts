@@ -35,9 +35,9 @@ export function limitStores(deps: ComposeDeps): LimitedDeps {
   const measure = createMeasure(runtime, metrics)
   const health = new ServerHealth(deps)
   const run: Run = (operation, priority, deadline, call) => {
-    if (health.problem) return Promise.reject(UNHEALTHY)
+    if (!health.mayUseStore) return Promise.reject(UNHEALTHY)
     return storeLimit.run(operation, deadline.priority ?? priority, deadline, (waitedMs) =>
-      measure(operation, deadline, () => call(waitedMs)),
+      health.problem ? Promise.reject(UNHEALTHY) : measure(operation, deadline, () => call(waitedMs)),
     )
   }
   return {

@@ -38,7 +38,7 @@ export function meshParticipant(
       onBroadcast: (json) => dispatchChanges(json, events, reportDiscard),
       onMessage: (topic, json) => receivers[topic](json),
       onQueuesQuery: matchmaking.queueReport,
-      onStoreQuery: () => health.isWitness && !isStopping(),
+      onStoreQuery: () => cluster.discovery.isReliable,
       onStatsQuery: (request) => webConsole.stats?.report(request),
     },
   }

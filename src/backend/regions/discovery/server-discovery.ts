@@ -4,7 +4,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { integerBelow } from '../../../base/rng.ts'
 import { every, runGuarded, type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
 import { parseAddress } from '../../../mesh/transport/addresses.ts'
-import { QUERIED_WITNESSES, type ServerHealth } from '../health/server-health.ts'
+import { QUERIED_PEERS, type ServerHealth } from '../health/server-health.ts'
 import type { OutageMonitor } from '../outages/outage-monitor.ts'
 import type { PeerMonitor, Renewal } from '../outages/peer-monitor.ts'
 import type { RegionHealth } from '../failover/region-health.ts'
@@ -152,14 +152,21 @@ export class ServerDiscovery {
     return silent.length > 0 && silent.length >= regions.length / 2
   }
 
-  async hasWitness(): Promise<boolean> {
+  /** A server that accepts no sessions cannot replace an unhealthy one. */
+  get isReliable(): boolean {
+    const { health, regionHealth } = this.#deps
+    const { region = '', capacity, draining } = this.#advertisedDescriptor ?? {}
+    return health.isReliable && capacity !== 0 && !draining && !regionHealth.drained.includes(region)
+  }
+
+  async hasReliablePeer(): Promise<boolean> {
     const peers = this.members().filter(
       ({ isSelf, status, descriptor }) => !isSelf && status === 'alive' && !descriptor?.problem,
     )
     if (peers.length === 0 || !this.#mesh) return false
 
-    const first = integerBelow(this.#deps.runtime.random('witnesses'), peers.length)
-    const queried = [...peers.slice(first), ...peers.slice(0, first)].slice(0, QUERIED_WITNESSES)
+    const first = integerBelow(this.#deps.runtime.random('health-queries'), peers.length)
+    const queried = [...peers.slice(first), ...peers.slice(0, first)].slice(0, QUERIED_PEERS)
     return this.#mesh.queryStoreHealth(queried.map(({ name }) => name)).catch(() => false)
   }
 
@@ -398,7 +405,7 @@ export class ServerDiscovery {
 
   #buildLease(mesh: Mesh): ServerLease {
     const { name, address: meshAddress } = mesh
-    const { problem, leaseFields } = this.#deps.health
+    const { problem, clock } = this.#deps.health
     const outages = problem ? undefined : this.#participant?.outageMonitor?.published
     return {
       name,
@@ -407,7 +414,8 @@ export class ServerDiscovery {
       renewedAt: this.#deps.runtime.wallNowMs(),
       ...(outages && { outages }),
       ...(this.#deps.isShedding?.() && { isShedding: true }),
-      ...leaseFields,
+      ...clock.leaseFields,
+      isReliable: this.isReliable,
       isInMesh: this.#deps.regionHealth.isMeshResponsive(),
     }
   }

@@ -40,12 +40,14 @@ export interface ServerLease {
   readonly outages?: readonly Outage[]
   /** Present if the server has recently shed moves or other high-priority calls. */
   readonly isShedding?: true
-  /** True if the server is healthy, and has recently had no trouble with the store or its clock. */
-  readonly isWitness?: boolean
+  /** True if the server is healthy, has recently had no trouble with the store, and accepts sessions. */
+  readonly isReliable?: boolean
   /** True if another server has recently responded to it in the mesh. */
   readonly isInMesh?: boolean
-  /** How far the server's clock is ahead of the store's. */
+  /** How far the server's system clock is ahead of the store's. */
   readonly clockSkewMs?: number
+  /** The same for the time that the server uses. Absent unless the store or another server has confirmed that time. */
+  readonly timeSkewMs?: number
 }
 
 export interface RegistryContent {
@@ -220,7 +222,8 @@ const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({
   renewedAt: Number.isFinite,
   outages: optional(isOutageList),
   isShedding: optional((isShedding) => isShedding === true),
-  isWitness: optional(isBoolean),
+  isReliable: optional(isBoolean),
   isInMesh: optional(isBoolean),
   clockSkewMs: optional(Number.isFinite),
+  timeSkewMs: optional(Number.isFinite),
 })

@@ -1,5 +1,5 @@
 import { type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
-import type { ServerLease, ServerRegistry } from '../discovery/server-registry.ts'
+import type { RegistryContent, ServerLease, ServerRegistry } from '../discovery/server-registry.ts'
 
 const MAX_CLOCK_SKEW_MS = 5_000
 /** Enough to outvote one node. */
@@ -42,61 +42,109 @@ export async function readStoreClock(
   const readings = nodes.flatMap(({ reading }) => reading ?? [])
   if (readings.length <= nodes.length / 2) return undefined
 
-  // This server breaks a tie between two nodes.
-  if (readings.length % 2 === 0) readings.push({ leadMs: 0, errorMs: 0 })
+  // Of two nodes, every server must choose the same one.
+  if (readings.length === 2) return readings[0]
   return readings.sort((a, b) => a.leadMs - b.leadMs)[Math.floor(readings.length / 2)]
 }
 
-/** Returns the least by which a clock is ahead of the store's, or behind it if negative. A slow response is no skew. */
+/** Returns how far a clock is ahead of the store's, minus the measurement error. It is negative for a clock that is behind. */
 export function skewMs(clockLeadMs: number, store: ClockReading): number {
   const differenceMs = clockLeadMs - store.leadMs
   return Math.round(Math.sign(differenceMs) * Math.max(0, Math.abs(differenceMs) - store.errorMs))
 }
 
-export function isSkewed(skew: number): boolean {
+export function isSkewed(skew = 0): boolean {
   return Math.abs(skew) > MAX_CLOCK_SKEW_MS
 }
 
 /**
- * A starting server has no earlier time to keep. If its clock is wrong, it takes the store's time, unless the servers that
- * are running agree with its own. Call this before anything uses the time.
+ * A starting server takes the time of the running servers, if its own clock is far from that. If none is running, it
+ * takes the store's time, but only if that is closer to the last lease renewal. Call this before anything uses the time.
  */
-export function setInitialTime(runtime: Runtime, store: ClockReading, leases: readonly ServerLease[]): void {
-  const skew = skewMs(0, store)
-  if (!isSkewed(skew)) return
+export function setInitialTime(
+  runtime: Runtime,
+  store: ClockReading,
+  { servers, lastRenewal }: Pick<RegistryContent, 'servers' | 'lastRenewal'>,
+): void {
+  const [peer] = servers
+    .filter(({ timeSkewMs, descriptor }) => timeSkewMs !== undefined && !descriptor.draining)
+    .sort((a, b) => b.renewedAt - a.renewedAt)
+  const renewal = peer ?? lastRenewal
+  const leadMs = store.leadMs + (peer?.timeSkewMs ?? 0)
+  if (!renewal || !isSkewed(leadMs)) return
 
-  const newestMs = Math.max(...leases.map(({ renewedAt }) => renewedAt))
-  if (!agrees(newestMs, runtime.wallNowMs(), skew)) runtime.clock.correct(store.leadMs)
-}
-
-/** A lease is a few seconds old, so it shows only which of two clocks, `skew` apart, its server is closer to. */
-function agrees(renewedAt: number, clockMs: number, skew: number): boolean {
-  return Math.abs(renewedAt - clockMs) < Math.abs(skew) / 2
+  const ageMs = runtime.wallNowMs() - renewal.renewedAt
+  if (Math.abs(ageMs + leadMs) < Math.abs(ageMs)) runtime.clock.correct(leadMs)
 }
 
 /**
- * Compares this server's clock with the store's, and keeps the server's time right. If they disagree, the clock is
- * wrong only if one of the `witnesses`, whose leases were just renewed, agrees with the store.
+ * Keeps this server's time right. The time is what `wallNowMs` returns, and it differs from the system clock after a jump.
+ * No single clock is trusted: the time changes only if the store and the other servers support that.
  */
-export async function checkClock(clocks: StoreClocks, runtime: Runtime, witnesses: readonly ServerLease[]) {
-  const { clock } = runtime
-  const startedAtMs = runtime.wallNowMs()
-  const store = await readStoreClock(clocks, runtime)
-  if (!store) return void clock.distrustSystem()
+export class ClockCheck {
+  leaseFields: Pick<ServerLease, 'clockSkewMs' | 'timeSkewMs'> = {}
+  readonly #clocks: StoreClocks
+  readonly #runtime: Runtime
+  #isTimeVerified = false
+  #checkedLeadMs: number | undefined
 
-  // The system clock differs from the server's own time only after a jump.
-  const systemSkew = skewMs(clock.systemLeadMs(), store)
-  const ownSkew = largest(skewMs(0, store), skewMs(-runtime.clockUncertaintyMs(), store))
-  if (!isSkewed(systemSkew) && Math.abs(systemSkew) <= Math.abs(ownSkew)) clock.trustSystem()
-  else clock.distrustSystem()
+  constructor(clocks: StoreClocks, runtime: Runtime) {
+    this.#clocks = clocks
+    this.#runtime = runtime
+  }
 
-  const skew = largest(systemSkew, ownSkew)
-  const isWrong =
-    isSkewed(skew) && witnesses.some(({ renewedAt }) => agrees(renewedAt, startedAtMs + store.leadMs, skew))
-  if (isWrong && isSkewed(ownSkew)) clock.correct(store.leadMs)
-  return { skewMs: skew, isWrong }
-}
+  get isSystemSkewed(): boolean {
+    return isSkewed(this.leaseFields.clockSkewMs)
+  }
 
-function largest(a: number, b: number): number {
-  return Math.abs(a) >= Math.abs(b) ? a : b
+  /** True from a forward jump until the next check. The jump can be right, because a paused virtual machine loses time. */
+  get hasUncheckedJump(): boolean {
+    return this.#runtime.clock.systemLeadMs() - (this.#checkedLeadMs ?? Infinity) > MAX_CLOCK_SKEW_MS
+  }
+
+  /** Takes the leases that were just renewed, and returns those that show this server's system clock to be wrong. */
+  async run(peers: readonly ServerLease[]): Promise<ServerLease[]> {
+    const { clock } = this.#runtime
+    const startedAtMs = this.#runtime.wallNowMs()
+    const store = await readStoreClock(this.#clocks, this.#runtime)
+    if (!store) clock.distrustSystem()
+
+    const opposed = store ? this.#compare(store, startedAtMs + store.leadMs, peers) : []
+    this.#checkedLeadMs = clock.systemLeadMs()
+    return opposed
+  }
+
+  #compare(store: ClockReading, storeNowMs: number, peers: readonly ServerLease[]): ServerLease[] {
+    const { clock } = this.#runtime
+    const clockSkewMs = skewMs(clock.systemLeadMs(), store)
+    let timeSkewMs = skewMs(0, store)
+
+    // The store's clock may have jumped since a peer measured it, so the time in the lease must also be near the store's.
+    const sidingWithStore = (skew: number) =>
+      peers.filter(
+        (peer) =>
+          !isSkewed(peer.timeSkewMs ?? Infinity) &&
+          Math.abs(peer.renewedAt - storeNowMs) < Math.abs(skew) / 2,
+      )
+
+    const doubtMs = Math.max(Math.abs(timeSkewMs), this.#runtime.clockUncertaintyMs())
+    if (isSkewed(doubtMs) && sidingWithStore(doubtMs).length > 0) {
+      clock.correct(store.leadMs)
+      timeSkewMs = 0
+    }
+
+    // The store can share this machine's clock, so a jump must also have reached the other servers.
+    const isUnanimous = !isSkewed(clockSkewMs) && !peers.some((peer) => isSkewed(peer.clockSkewMs))
+    if (isUnanimous && Math.abs(clockSkewMs) <= doubtMs) clock.trustSystem()
+    else clock.distrustSystem()
+
+    this.#isTimeVerified ||=
+      !isSkewed(timeSkewMs) || peers.some((peer) => !isSkewed((peer.timeSkewMs ?? Infinity) - timeSkewMs))
+    const isCertain = this.#isTimeVerified && !isSkewed(this.#runtime.clockUncertaintyMs())
+    this.leaseFields = { clockSkewMs, ...(isCertain && { timeSkewMs }) }
+
+    return isSkewed(clockSkewMs)
+      ? sidingWithStore(clockSkewMs).filter((peer) => !isSkewed(peer.clockSkewMs))
+      : []
+  }
 }

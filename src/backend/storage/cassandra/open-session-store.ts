@@ -73,8 +73,7 @@ export async function openCassandraSessionStore(
     if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
     pendingSteps = await schema.prepare(async () => {
       const clock = await readStoreClock(serverRegistry, runtime)
-      if (!clock) throw new Error('too few nodes reported their time')
-      setInitialTime(runtime, clock, (await serverRegistry.read()).servers)
+      if (clock) setInitialTime(runtime, clock, await serverRegistry.read())
       await initSettings(settings, options)
     })
     const dataCenters = client.hosts.values().map((host) => host.datacenter)

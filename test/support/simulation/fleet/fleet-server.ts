@@ -250,7 +250,7 @@ export class FleetServer {
     const client = network.client(simProcess)
     const address = `${this.name}:${MESH_PORT}`
     const { mesh, registry: table } = this.#world
-    const registry = new SimServerRegistry({ ...connection, table, clock: this.clock })
+    const registry = new SimServerRegistry({ ...connection, table, storeNowMs: () => this.#storeNowMs() })
     const playerTables = new SimPlayerTables(
       this.#world.players,
       plan.consistency,
@@ -305,11 +305,15 @@ export class FleetServer {
     }
   }
 
+  #storeNowMs(): number {
+    return this.clock.trueMs() + this.#world.storeClockErrorMs
+  }
+
   /** A real server does this while it opens the store, which takes no time in the simulation. */
   #setInitialTime(runtime: Runtime): void {
     const { registry, scheduler } = this.#world
-    const store = { leadMs: this.clock.trueMs() - runtime.wallNowMs(), errorMs: 0 }
-    setInitialTime(runtime, store, readRegistry(registry, scheduler.nowMs).servers)
+    const store = { leadMs: this.#storeNowMs() - runtime.wallNowMs(), errorMs: 0 }
+    setInitialTime(runtime, store, readRegistry(registry, scheduler.nowMs))
   }
 
   #config(): ServerConfig {

@@ -93,6 +93,7 @@ export class FleetWorld {
   readonly live = new LiveHistory()
   readonly injectedFaults = new Tally()
   readonly crashPointsHit = new Tally()
+  storeClockErrorMs = 0
   /** The region that has permanently lost its only server, and the time of the loss. */
   lost: { readonly region: string; readonly atMs: number } | undefined
   /** Called when a client's write is acknowledged. `server` is the name of the server that performed the write. */

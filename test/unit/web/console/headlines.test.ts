@@ -227,9 +227,12 @@ describe('the failover guide', () => {
 })
 
 it('[HEALTH-3] the overview names each unhealthy server and its reason, even one from a newer version', () => {
-  const server = { name: '10.0.0.4:8081', region: 'eu', status: 'alive', isSelf: false } as const
-  const servers = [server, { ...server, problem: 'store' }, { ...server, problem: 'disk' }]
-  expect(describeUnhealthyServers({ servers }, ENGLISH.summary)).toEqual([
+  const eu = { ...server('10.0.0.4:8081'), region: 'eu' }
+  const unhealthyServers = [
+    { ...eu, problem: 'store' },
+    { ...eu, problem: 'disk' },
+  ]
+  expect(describeUnhealthyServers({ unhealthyServers }, ENGLISH.summary)).toEqual([
     'eu (10.0.0.4:8081) is unhealthy: it cannot use the store.',
     'eu (10.0.0.4:8081) is unhealthy: disk.',
   ])

@@ -2,8 +2,8 @@ import cassandra from 'cassandra-driver'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 
 /**
- * Stamps plain writes with the server's time. The driver's own generator uses the system clock, and never returns from a
- * jump into the future, so its writes would hide the other servers' later writes.
+ * Stamps plain writes with the server's time. The driver's own generator uses the system clock, and stays ahead
+ * after that clock is corrected, so its writes would hide the other servers' later writes.
  */
 export function writeTimestamps(runtime: Runtime): cassandra.policies.timestampGeneration.TimestampGenerator {
   let lastMs = 0

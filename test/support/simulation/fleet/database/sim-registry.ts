@@ -9,7 +9,6 @@ import {
   type ServerLease,
 } from '../../../../../src/backend/regions/discovery/server-registry.ts'
 import type { Scheduler } from '../../../../../src/lab/simulator/world/scheduler.ts'
-import type { SimClock } from '../../world/sim-clock.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import type { DatabaseHealth } from './faults.ts'
 import type { DataCenter } from './sites.ts'
@@ -72,8 +71,7 @@ export function runStatement<T>(
 interface SimRegistryDeps extends StatementDeps {
   readonly table: RegistryTable
   readonly link?: StoreLink
-  /** The store's clock shows the true time. */
-  readonly clock?: Pick<SimClock, 'trueMs'>
+  readonly storeNowMs?: () => number
 }
 
 /** One server's connection to the registry. Calls fail while the server cannot reach a quorum. */
@@ -98,9 +96,9 @@ export class SimServerRegistry implements ServerRegistry {
 
   /** A node knows its time without any replica, so this call takes no place in the database's queue. */
   readClocks() {
-    const { link, simProcess, clock, health, dc } = this.#deps
-    if (!link || !clock || health.out.has(dc)) return []
-    return [{ node: dc, nowMs: link.send(simProcess, 'read', async () => clock.trueMs()) }]
+    const { link, simProcess, storeNowMs, health, dc } = this.#deps
+    if (!link || !storeNowMs || health.out.has(dc)) return []
+    return [{ node: dc, nowMs: link.send(simProcess, 'read', async () => storeNowMs()) }]
   }
 
   put(row: RegistryRow): Promise<void> {

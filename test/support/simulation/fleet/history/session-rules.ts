@@ -1,6 +1,6 @@
 import type { Session } from '../../../../../src/backend/sessions/session.ts'
 import { describe, endTime, type Findings, mustBeCurrent } from './history.ts'
-import type { HistoryDeps, HistoryIndex } from './history-index.ts'
+import type { HistoryIndex } from './history-index.ts'
 
 /**
  * Checks that each acknowledged session exists, is unchanged and was created only once. The session ID must match the

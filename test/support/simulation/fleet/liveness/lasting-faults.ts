@@ -33,10 +33,11 @@ export function startWithFault(world: FleetWorld, server: FleetServer, fault: Pl
 
 /** Each function turns a fault on or off, from outside the server's code. */
 function faultSwitches(
-  { mesh, scheduler }: FleetWorld,
+  world: FleetWorld,
   server: FleetServer,
-  { isSilent = false, latencyMs = 0, offsetMs = 0 }: PlannedFault,
+  { isSilent = false, latencyMs = 0, offsetMs = 0, isClockShared }: PlannedFault,
 ): Record<FaultName, (isOn: boolean) => void> {
+  const { mesh, scheduler } = world
   const { storeLink, clock, name } = server
 
   const blockStore = (kinds: readonly StatementKind[]) => (isOn: boolean) => {
@@ -49,7 +50,10 @@ function faultSwitches(
       else hosts.delete(name)
     }
   }
-  const shiftClock = (isOn: boolean) => clock.jump(isOn ? offsetMs : -offsetMs)
+  const shiftClock = (isOn: boolean) => {
+    clock.jump(isOn ? offsetMs : -offsetMs)
+    if (isClockShared) world.storeClockErrorMs = isOn ? offsetMs : 0
+  }
 
   return {
     dead: () => server.lose(),

@@ -12,6 +12,7 @@ const SHARED_REGION_SHARE = 0.25
 const FAULTY_MAIN_SHARE = 0.5
 const SINGLE_FAULT_SHARE = 0.5
 const MIXED_FAULTS_SHARE = 0.5
+const SHARED_CLOCK_SHARE = 0.4
 const ONSETS = ['while running', 'while running', 'while running', 'from boot', 'from a restart'] as const
 const EARLIEST_FAULT_MS = 10_000
 const FAULT_SPREAD_MS = 20_000
@@ -45,6 +46,14 @@ export function randomServers(seed: number, names: readonly FaultName[] = FAULT_
     if (!faults.has(index))
       faults.set(index, randomFault(random, faults.size === 0 ? first : pick(random, others)))
   }
+  for (const [index, fault] of faults)
+    if (
+      count === 1 &&
+      fault.offsetMs &&
+      fault.onset === 'while running' &&
+      random.next() < SHARED_CLOCK_SHARE
+    )
+      faults.set(index, { ...fault, isClockShared: true })
   return servers.map((server, index) => ({ ...server, fault: faults.get(index) }))
 }
 

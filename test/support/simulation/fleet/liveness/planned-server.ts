@@ -28,6 +28,8 @@ export interface PlannedFault {
   readonly latencyMs?: number
   /** The error of the clock. */
   readonly offsetMs?: number
+  /** True if the store runs on the same machine, and so reports the same wrong time. */
+  readonly isClockShared?: boolean
   /** If set, the fault stops after this long. */
   readonly downMs?: number
   /** If set, the fault returns this long after each stop. */

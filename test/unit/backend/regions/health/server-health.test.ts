@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import type { ServerLease } from '../../../../../src/backend/regions/discovery/server-registry.ts'
 import { setInitialTime } from '../../../../../src/backend/regions/health/clock-check.ts'
 import { ServerHealth } from '../../../../../src/backend/regions/health/server-health.ts'
-import { DeadlineExceededError } from '../../../../../src/base/errors.ts'
+import type { PeerOutages } from '../../../../../src/backend/regions/outages/outages.ts'
 import { silentLogger } from '../../../../../src/base/logger-port.ts'
 import { every } from '../../../../../src/base/runtime-port.ts'
 import { Scheduler } from '../../../../../src/lab/simulator/world/scheduler.ts'
@@ -21,6 +21,7 @@ function createCluster(nodeErrorsMs = [0]) {
   const scheduler = new Scheduler()
   const leases = new Map<string, ServerLease>()
   const servers: { health: ServerHealth; simProcess: SimProcess }[] = []
+  let lastRenewal: PeerOutages | undefined
 
   function add(clockErrorMs = 0) {
     const name = `server${servers.length}`
@@ -29,21 +30,31 @@ function createCluster(nodeErrorsMs = [0]) {
     clock.jump(clockErrorMs)
     const runtime = simRuntime({ scheduler, seed: 1, simProcess, clock })
     const leadMs = (nodeErrorsMs[0] ?? 0) - clockErrorMs
-    setInitialTime(runtime, { leadMs, errorMs: 0 }, [...leases.values()])
+    setInitialTime(
+      runtime,
+      { leadMs, errorMs: 0 },
+      { servers: [...leases.values()], ...(lastRenewal && { lastRenewal }) },
+    )
 
-    const faults = { call: async () => {}, isBusy: false, isInMesh: true }
+    const faults = { call: async () => {}, isBusy: false, isInMesh: true, isInOutage: false }
     const readClocks = () =>
       nodeErrorsMs.map((errorMs) => ({ node: 'node', nowMs: Promise.resolve(clock.trueMs() + errorMs) }))
     const idleMs = () => (faults.isBusy ? 0 : scheduler.nowMs)
     const health = new ServerHealth({ registry: { readClocks }, idleMs, runtime, log: silentLogger })
-    const hasWitness = async () =>
-      servers.some((peer) => peer.health !== health && peer.simProcess.isRunning && peer.health.isWitness)
-    health.start({ hasWitness, isPartitioned: async () => false }, { isInOutage: false })
+    const hasReliablePeer = async () =>
+      servers.some((peer) => peer.health !== health && peer.simProcess.isRunning && peer.health.isReliable)
+    health.start({ hasReliablePeer, isPartitioned: async () => false }, faults)
 
     async function renewAndRead() {
-      const fields = { ...health.leaseFields, isInMesh: faults.isInMesh, renewedAt: runtime.wallNowMs() }
+      const fields = {
+        ...health.clock.leaseFields,
+        isReliable: health.isReliable,
+        isInMesh: faults.isInMesh,
+        renewedAt: runtime.wallNowMs(),
+      }
       await health.observe(() => faults.call())
       leases.set(name, { name, descriptor: DESCRIPTOR, meshAddress: name, ...fields })
+      lastRenewal = { renewedAt: fields.renewedAt, outages: [] }
       await health.observe(() => faults.call())
       const others = [...leases.values()].filter((lease) => lease.name !== name)
       await health.compareLeases(others, async () => faults.isInMesh)
@@ -56,6 +67,7 @@ function createCluster(nodeErrorsMs = [0]) {
     )
 
     servers.push({ health, simProcess })
+    simProcess.onDeath(() => scheduler.after(20_000, () => leases.delete(name)))
     return { health, faults, clock, runtime, simProcess, errorMs: () => runtime.wallNowMs() - clock.trueMs() }
   }
 
@@ -140,7 +152,8 @@ describe('the store', () => {
     a.faults.isInMesh = false
     a.faults.call = () => a.runtime.sleep(1_500)
     expect(await run(MINUTE_MS)).toEqual([])
-    a.faults.call = () => a.runtime.sleep(4_000).then(() => Promise.reject(new DeadlineExceededError('late')))
+    a.faults.call = fail
+    a.faults.isInOutage = true
     expect(await run(MINUTE_MS)).toEqual([])
   })
 
@@ -178,10 +191,57 @@ describe.each([MINUTE_MS, -MINUTE_MS, HOUR_MS, -HOUR_MS])('a clock that is %d ms
     expect([a.errorMs(), late.errorMs()]).toEqual([0, 0])
   })
 
-  it('[HEALTH-4] is corrected if the server saw no jump, as after a pause of its virtual machine', async () => {
-    const { a, run } = await startPair()
+  it('[HEALTH-5] on a machine with both a server and the store changes no time, even after a restart', async () => {
+    const { a, b, add, run, nodeErrorsMs } = await startPair()
+    nodeErrorsMs[0] = errorMs
+    a.clock.jump(errorMs)
+    await run(5 * MINUTE_MS)
+    const restarted = add(errorMs)
+    expect(await run(5 * MINUTE_MS)).toEqual([])
+    expect([a, b, restarted].map((server) => server.errorMs())).toEqual([0, 0, 0])
+  })
+
+  it.each(['server', 'store'])(
+    '[HEALTH-4] on the %s does not mislead a server that restarts alone',
+    async (wrong) => {
+      const { add, run, nodeErrorsMs } = createCluster()
+      const first = add()
+      await run(5_000)
+      first.simProcess.kill()
+      await run(21_000)
+      nodeErrorsMs[0] = wrong === 'store' ? errorMs : 0
+      const second = add(wrong === 'server' ? errorMs : 0)
+      expect(await run(MINUTE_MS)).toEqual([])
+      expect(second.errorMs()).toBe(0)
+    },
+  )
+
+  it('[HEALTH-4] on the first server of a new cluster is corrected by the second', async () => {
+    const { add, run } = createCluster()
+    const first = add(errorMs)
+    await run(MINUTE_MS)
+    const second = add()
+    await run(10_000)
+    expect([first.errorMs(), second.errorMs(), first.health.problem]).toEqual([0, 0, 'clock'])
+  })
+
+  it('[HEALTH-4] on every machine leaves no trace once it is corrected', async () => {
+    const { a, b, run, nodeErrorsMs } = await startPair()
+    nodeErrorsMs[0] = errorMs
+    for (const { clock } of [a, b]) clock.jump(errorMs)
+    await run(2 * MINUTE_MS)
+    nodeErrorsMs[0] = 0
+    for (const { clock } of [a, b]) clock.correct()
+    expect([a.errorMs(), b.errorMs(), a.runtime.clockUncertaintyMs()]).toEqual([0, 0, 0])
+    expect(await run(MINUTE_MS)).toEqual([])
+  })
+
+  it('[HEALTH-4] is corrected without any jump, even if the only peer is slow', async () => {
+    const { a, b, run } = await startPair()
+    b.faults.call = () => b.runtime.sleep(600)
+    await run(10_000)
     a.runtime.clock.correct(errorMs)
-    await run(4_000)
+    await run(6_000)
     expect(a.errorMs()).toBe(0)
   })
 })
@@ -205,4 +265,12 @@ it("[HEALTH-5] a laptop's servers stay healthy after it sleeps, even if the stor
   for (const { simProcess } of [a, b]) simProcess.resume()
   expect(await run(MINUTE_MS)).toEqual([])
   expect([a.errorMs(), b.errorMs()]).toEqual([0, 0])
+})
+
+it('[HEALTH-4] a server whose virtual machine was paused decides nothing until it has caught up', async () => {
+  const { a, run } = await startPair()
+  a.runtime.clock.correct(-MINUTE_MS)
+  expect(a.health.mayUseStore).toBe(false)
+  await run(2_000)
+  expect([a.health.mayUseStore, a.errorMs()]).toEqual([true, 0])
 })
