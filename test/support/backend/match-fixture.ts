@@ -16,7 +16,8 @@ import { bearer, JSON_HEADERS } from './api-fixture.ts'
 const PLAYER_KEY = 'the secret of the login service 01'
 const sign = createSigner({ key: PLAYER_KEY, algorithm: 'HS256', noTimestamp: true })
 
-export const playerToken = (userId: string) => sign({ sub: userId, exp: 4_000_000_000 })
+export const playerToken = (userId: string, claims = {}) =>
+  sign({ ...claims, sub: userId, exp: 4_000_000_000 })
 export const guestToken = (userId: string) => sign({ sub: userId, exp: 4_000_000_000, [GUEST_CLAIM]: true })
 export const [ALICE, BOB, MALLORY] = [playerToken('alice'), playerToken('bob'), playerToken('mallory')]
 export const OPERATOR = clusterCredentials().issue('operator', 'olga')

@@ -1,3 +1,4 @@
+import { Alarm } from '../../../base/alarm.ts'
 import { OverloadedError } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/rng.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
@@ -6,9 +7,13 @@ import type { BackgroundWork } from '../background-work.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { isVisible, type Match } from '../match.ts'
 import type { MatchFeed } from '../ports.ts'
-import { isNonmember } from '../roster.ts'
+import { hasOpenSeat, isNonmember } from '../roster.ts'
 import { MAX_OPEN_SEATS } from './async-match.ts'
 
+/** Following a match keeps its row in memory, so a socket follows only the ones that it opened last. */
+const MAX_FOLLOWED_MATCHES = 3
+/** The socket's other unfinished matches share one poll at this interval, in case a change event was lost. */
+const SHARED_POLL_MS = 5_000
 const FIRST_RETRY_MS = 1_000
 /** The poll interval of an open match, so that a failing store gets no more reads than a healthy one. */
 const MAX_RETRY_MS = 30_000
@@ -39,11 +44,14 @@ export interface WatchRequest {
 interface Watch {
   isListWatched: boolean
   readonly opened: Map<string, OpenedMatch>
+  pollAlarm?: Alarm
 }
 
 interface OpenedMatch {
   readonly feed: ClosableMatchFeed
-  detach?: () => void
+  /** Set while the match is followed. It retains the `LocalMatch`, even after that has closed. */
+  detach?: (() => void) | undefined
+  isPolled?: boolean
 }
 
 interface PendingChange {
@@ -111,7 +119,7 @@ export class MatchWatchers {
     void this.#retry(deliver, (attempts) => attempts < MAX_CHANGE_ATTEMPTS).then(forget)
   }
 
-  /** While the match is active, its `LocalMatch` polls it and fires its timer on time. */
+  /** While the match is followed, its `LocalMatch` polls it and fires its timer on time. */
   #open(userId: string, feed: WatchFeed, watch: Watch, matchId: string): void {
     const { localMatches } = this.#deps
     const opened: OpenedMatch = { feed: feed.createMatchFeed() }
@@ -123,12 +131,42 @@ export class MatchWatchers {
 
       const row = await localMatches.catchUpAndRead(matchId, 'serial', deadline, userId)
       if (!row || !mayWatch(row, userId) || !isWanted()) return
+      if (!hasOpenSeat(row, userId)) return opened.feed.sendMatch(row)
 
       const match = localMatches.open(matchId)
       match.accept(row)
       opened.detach = match.attach(userId, opened.feed)
+
+      const followed = [...watch.opened.values()].filter(({ detach }) => detach)
+      for (const older of followed.slice(0, -MAX_FOLLOWED_MATCHES)) {
+        unfollow(older, { isPolled: true })
+        this.#schedulePoll(userId, watch)
+      }
     }
     void this.#retry(attach, isWanted)
+  }
+
+  #schedulePoll(userId: string, watch: Watch): void {
+    const { runtime } = this.#deps
+    watch.pollAlarm ??= new Alarm(runtime, () => this.#pollNext(userId, watch))
+    watch.pollAlarm.wakeBy(runtime.monotonicNowMs() + SHARED_POLL_MS)
+  }
+
+  #pollNext(userId: string, watch: Watch): void {
+    const { localMatches, background } = this.#deps
+    const [matchId, opened] = watch.opened.entries().find(([, { isPolled }]) => isPolled) ?? []
+    if (!matchId || !opened || background.stopped.aborted) return
+
+    // The match moves to the end, so that the others are polled first.
+    watch.opened.delete(matchId)
+    watch.opened.set(matchId, opened)
+    this.#schedulePoll(userId, watch)
+
+    const poll = async (deadline: Deadline) => {
+      const row = await localMatches.catchUpAndRead(matchId, 'serial', deadline, userId)
+      if (row && mayWatch(row, userId)) sendIfOpened(watch, userId, row)
+    }
+    void background.run(() => background.withTimeout('normal', poll))
   }
 
   /** The version can rise during a read. After an unknown outcome, the store may never reach it. */
@@ -148,9 +186,9 @@ export class MatchWatchers {
   #deliver(userId: string, match: Match): void {
     if (!mayWatch(match, userId)) return
 
-    for (const [feed, { isListWatched, opened }] of this.#watches.get(userId) ?? []) {
-      opened.get(match.matchId)?.feed.sendMatch(match)
-      if (isListWatched) feed.sendSummary(match)
+    for (const [feed, watch] of this.#watches.get(userId) ?? []) {
+      sendIfOpened(watch, userId, match)
+      if (watch.isListWatched) feed.sendSummary(match)
     }
   }
 
@@ -168,6 +206,18 @@ export class MatchWatchers {
       await runtime.sleep(delayMs, background.stopped)
     }
   }
+}
+
+function sendIfOpened(watch: Watch, userId: string, match: Match): void {
+  const opened = watch.opened.get(match.matchId)
+  opened?.feed.sendMatch(match)
+  if (opened && !hasOpenSeat(match, userId)) unfollow(opened, { isPolled: false })
+}
+
+function unfollow(opened: OpenedMatch, { isPolled }: { isPolled: boolean }): void {
+  opened.detach?.()
+  opened.detach = undefined
+  opened.isPolled = isPolled
 }
 
 /** A live match reaches its members through their tickets. */

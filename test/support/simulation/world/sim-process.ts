@@ -38,14 +38,13 @@ export class SimProcess {
   }
 
   readonly arm: SetTimer = (ms, fire) => {
-    let isCanceled = false
+    // A canceled event stays in the scheduler until it is due, and must not retain the callback.
+    let pending: typeof fire | undefined = fire
     const cancel = this.#scheduler.after(ms, () => {
-      this.deliver(() => {
-        if (!isCanceled) fire()
-      })
+      this.deliver(() => pending?.())
     })
     return () => {
-      isCanceled = true
+      pending = undefined
       cancel()
     }
   }

@@ -70,6 +70,31 @@ describe('an open asynchronous match', () => {
     expect(await eve.take(31_000)).toEqual([])
   })
 
+  it('[LIVE-952] shares one poll with the others if three newer ones are open, and still gets every change', async () => {
+    const { match, lobby, watch, faults, recordStatements } = await watchedMatch()
+    const matches = [match]
+    while (matches.length < 20) matches.push(await lobby(`host ${matches.length}`, 'bob'))
+    const bob = await watch(
+      'bob',
+      matches.map(({ matchId }) => matchId),
+    )
+    await bob.take(1_000)
+
+    await match.move('bob')
+    expect(await bob.take()).toMatchObject([withMoves(1)])
+
+    faults.dropsEvents = true
+    for (const { move } of matches) await move('bob')
+    expect(await bob.take(31_000)).toHaveLength(3 + 6)
+    expect(await bob.take(55_000)).toHaveLength(11)
+
+    bob.watch([])
+    bob.close()
+    const statements = recordStatements()
+    await bob.take(31_000)
+    expect(forMatches(statements)).toEqual([])
+  })
+
   it('causes no write and no presence, and is polled every 30 s', async () => {
     const { match, matchId, watch, advance, recordStatements } = await watchedMatch()
     const before = await match.row()
