@@ -163,11 +163,12 @@ groups:
         annotations:
           summary: 'The rules of the queue {{ $labels.queue }} are failing ({{ $labels.reason }})'
 
-      # A task that keeps failing reaches 3 in about two minutes. The share allows for a service's rare errors in a busy queue.
+      # A task that keeps failing reaches 3 in about two minutes. The range spans three of its longest delays, so that the
+      # alert does not resolve between retries. The share allows for a service's rare errors in a busy queue.
       - alert: GamemeshTasksFailing
         expr: |
-          sum by (queue, outcome) (increase(gamemesh_task_runs_total{outcome!~"answered|canceled"}[10m])) >= 3
-            > on (queue) group_left 0.01 * sum by (queue) (increase(gamemesh_task_runs_total[10m]))
+          sum by (queue, outcome) (increase(gamemesh_task_runs_total{outcome!~"answered|canceled"}[40m])) >= 3
+            > on (queue) group_left 0.01 * sum by (queue) (increase(gamemesh_task_runs_total[40m]))
         labels:
           severity: warning
         annotations:

@@ -37,7 +37,11 @@ import {
 } from '../../src/backend/matches/rules/reduce.ts'
 import * as budget from '../../src/backend/matches/rules/time-budget.ts'
 import { MAX_FAILURE_MS } from '../../src/backend/matches/rules/timer-failure.ts'
-import { MAX_RUNNING_TASKS, TASK_TIMEOUT_MS } from '../../src/backend/matches/tasks/task-runner.ts'
+import {
+  MAX_ASYNC_TASKS,
+  MAX_LIVE_TASKS,
+  TASK_TIMEOUT_MS,
+} from '../../src/backend/matches/tasks/task-runner.ts'
 import * as task from '../../src/backend/matches/tasks/task.ts'
 import { MAX_SPECTATED_MATCHES } from '../../src/backend/matches/spectators/spectator-cache.ts'
 import { DELIVERY_TIMEOUT_MS, GIVE_UP_AFTER_MS } from '../../src/backend/matches/webhooks/result-schedule.ts'
@@ -319,11 +323,15 @@ const SUBJECTS: readonly Subject[] = [
       [
         'One call of `onTask`',
         `${time(TASK_TIMEOUT_MS)}, and an answer of ${bytes(task.MAX_TASK_BYTES)}`,
-        `The task runs again after ${time(task.FIRST_TASK_RETRY_MS)}, and then after twice as long each time.`,
+        `The task runs again after ${time(task.FIRST_TASK_RETRY_MS)}, and then after twice as long each time, up to ${time(task.MAX_TASK_RETRY_MS)}.`,
       ],
       ['Runs in one match', `${task.TASK_STARTS_PER_SECOND} per second`, 'The run is postponed.'],
-      ["Runs since a player's last move", count(task.MAX_RUNS_WITHOUT_MOVE), 'The task waits for a move.'],
-      ['Calls of `onTask` at once on one server', count(MAX_RUNNING_TASKS), 'The others wait in turn.'],
+      ["Tasks since a player's last move", count(task.MAX_TASKS_WITHOUT_MOVE), 'The task waits for a move.'],
+      [
+        'Calls of `onTask` at once on one server',
+        `${MAX_LIVE_TASKS} for live matches, and ${MAX_ASYNC_TASKS} for asynchronous matches`,
+        'The others wait in turn.',
+      ],
     ],
   },
   {

@@ -31,7 +31,7 @@ import { RulesEngine, type RulesEngineDeps } from '../backend/matches/rules/rule
 import type { RulesPlayer } from '../backend/matches/rules/rules.ts'
 import { toJson } from '../backend/matches/rules/to-json.ts'
 import { SpectatorViews } from '../backend/matches/spectators/spectator-views.ts'
-import { MAX_RUNS_WITHOUT_MOVE, pendingTask, serializeAnswer } from '../backend/matches/tasks/task.ts'
+import { MAX_TASKS_WITHOUT_MOVE, pendingTask, serializeAnswer } from '../backend/matches/tasks/task.ts'
 import { moveRequest, profileValue, settingsValue, ticketRequest } from '../backend/schemas/match-requests.ts'
 import { errorMessage } from '../base/errors.ts'
 import { parseWithEscapedKeys } from '../base/exact-json.ts'
@@ -46,7 +46,7 @@ const START_MS = Date.UTC(2030, 0, 1)
 const STUCK_AFTER_MS = 10 * 60_000
 const STUCK_AFTER_TIMERS = 1_000
 const DAY_MS = 24 * 3_600_000
-const WAITING_FOR_MOVE_MESSAGE = `the task waits for a player's move, because ${MAX_RUNS_WITHOUT_MOVE} tasks have run without one`
+const WAITING_FOR_MOVE_MESSAGE = `the task waits for a player's move, because ${MAX_TASKS_WITHOUT_MOVE} tasks have run without one`
 
 /** The most permissive queue. The settings for game servers have no effect. */
 const QUEUE = {

@@ -133,7 +133,7 @@ export interface RulesMatch extends RunningFields {
   /** In an asynchronous match, when the rules last returned `turn`. */
   readonly openTurn?: OpenTurn
   readonly task?: PendingTask | undefined
-  /** How many times tasks have been given to a runner since the last accepted move. */
+  /** How many tasks have been given to a runner since the last accepted move. */
   readonly taskRunCount?: number
   /** The wall times at which the most recent runs of tasks start. */
   readonly taskStartsMs?: readonly number[]

@@ -319,7 +319,17 @@ tests:
       - expr: *stalled
         eval_time: 12m
         exp_samples: [{ labels: '{alertname="GamemeshTasksFailing",queue="cards"}', value: 1 }]
-      - { expr: *stalled, eval_time: 25m, exp_samples: [] }
+
+  - name: one task fails every 12 minutes, and then succeeds
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x120 }
+      - series: 'gamemesh_task_runs_total{queue="chess",outcome="error"}'
+        values: 5x11 6x11 7x11 8x11 9x11 10x60
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 59m
+        exp_samples: [{ labels: '{alertname="GamemeshTasksFailing",queue="chess"}', value: 1 }]
+      - { expr: *stalled, eval_time: 80m, exp_samples: [] }
 
   - name: one result is retried every 15 minutes and then dropped, and another queue's failures are brief
     input_series:

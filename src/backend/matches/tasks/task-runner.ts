@@ -9,7 +9,7 @@ import { TokenBuckets } from '../../../base/token-buckets.ts'
 import type { OutageMonitor } from '../../regions/outages/outage-monitor.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import { MatchRejectedError } from '../errors.ts'
-import type { Match, PendingTask } from '../match.ts'
+import { isRunningWithRules, type Match, type PendingTask } from '../match.ts'
 import type { MatchMetrics, TaskOutcome } from '../ports.ts'
 import { describeThrown } from '../rules/calls.ts'
 import type { MatchClock } from '../rules/match-clock.ts'
@@ -21,13 +21,15 @@ import type { OnTask } from './on-task.ts'
 import { extendRun, pendingTask, serializeAnswer } from './task.ts'
 
 export const TASK_TIMEOUT_MS = 30_000
-export const MAX_RUNNING_TASKS = 100
+export const MAX_LIVE_TASKS = 100
+/** One player can have 50 asynchronous matches. Their tasks wait here, so that they neither fill the hook's queue nor time out in it. */
+export const MAX_ASYNC_TASKS = 10
 /** After a longer wait for a slot, another server may have taken over, or could do so while the hook runs. */
 const LONG_WAIT_MS = 5_000
 const FIRST_WRITE_RETRY_MS = 500
 /** Shorter than the grace period after an outage, so that the answer lands before the match clock resumes. */
 const MAX_WRITE_RETRY_MS = 4_000
-/** These take about five minutes. No attempt is made, or counted, during an outage. */
+/** These take about five minutes. No attempt is made, or counted, during an outage or while the rules are paused. */
 const MAX_WRITE_ATTEMPTS = 100
 const MAX_REMEMBERED_RUNS = 20_000
 /** A broken hook fails in every match at once. The metric still counts the failures that are not logged. */
@@ -74,7 +76,8 @@ export class TaskRunner {
   readonly #runs = new Map<string, Run>()
   /** Each match's last run, so that a read does not repeat it. The row still names this server if the run failed or the read is stale. */
   readonly #endedRuns = new BoundedMap<string, { attemptKey: string; version: number }>(MAX_REMEMBERED_RUNS)
-  readonly #slots = new Semaphore(MAX_RUNNING_TASKS)
+  readonly #liveSlots = new Semaphore(MAX_LIVE_TASKS)
+  readonly #asyncSlots = new Semaphore(MAX_ASYNC_TASKS)
   readonly #hookDeadlines = new Set<Deadline>()
   readonly #logLines: TokenBuckets
 
@@ -118,11 +121,13 @@ export class TaskRunner {
     const { rules, runtime, metrics } = this.#deps
     const { signal } = run.canceled
     const startAtMs = run.task.run?.startAtMs ?? 0
+    const { id, attempt } = run.task
+    const slots = run.row.isAsync ? this.#asyncSlots : this.#liveSlots
     this.#runs.set(run.row.matchId, run)
 
     const useSlot = async () => {
       if (runtime.wallNowMs() - startAtMs > LONG_WAIT_MS)
-        await this.#commit(run, (row, nowMs) => extendRun(this.#deps, row, nowMs))
+        await this.#commit(run, (row, nowMs) => extendRun(this.#deps, row, attempt, nowMs))
       signal.throwIfAborted()
       return this.#callHook(run)
     }
@@ -130,9 +135,13 @@ export class TaskRunner {
     try {
       // Even without a delay, this lets the players receive the row before the studio's code runs.
       await runtime.sleep(Math.max(0, startAtMs - runtime.wallNowMs()), signal)
-      const answerJson = await this.#slots.run(useSlot, { signal })
-      await this.#commit(run, (row, nowMs) => rules.answer(row, run.task.id, answerJson, nowMs))
-      metrics?.taskFinished(run.row.queue, 'answered')
+      const answerJson = await slots.run(useSlot, { signal })
+      let wasPending = false
+      await this.#commit(run, (row, nowMs) => {
+        wasPending = pendingTask(row)?.id === id
+        return rules.answer(row, id, answerJson, nowMs)
+      })
+      metrics?.taskFinished(run.row.queue, wasPending ? 'answered' : 'canceled')
     } catch (error) {
       if (signal.aborted) metrics?.taskFinished(run.row.queue, 'canceled')
       else this.#recordFailure(run, error)
@@ -177,9 +186,10 @@ export class TaskRunner {
     }
   }
 
-  /** Retries while the store is unavailable or the rules are throttled, so that the hook need not run again. */
+  /** Retries while the store is unavailable or the rules are throttled or paused, so that the hook need not run again. */
   async #commit({ match, canceled: { signal } }: Run, decide: MatchChange['decide']): Promise<void> {
     const { outageMonitor, background, runtime } = this.#deps
+    const isPaused = () => match.row && isRunningWithRules(match.row) && match.row.timerFailure
 
     for (let attempt = 1; ; attempt++) {
       signal.throwIfAborted()
@@ -189,7 +199,7 @@ export class TaskRunner {
         )
         return
       } catch (error) {
-        if (error instanceof MatchRejectedError && error.code === 'rules_failed')
+        if (error instanceof MatchRejectedError && error.code === 'rules_failed' && !isPaused())
           throw new TaskFailedError('rejected', 'the rules failed or returned an error for the answer')
         if (attempt === MAX_WRITE_ATTEMPTS)
           throw new Error(`cannot update the match: ${errorMessage(error)}`, { cause: error })
@@ -197,7 +207,7 @@ export class TaskRunner {
 
       const delayMs = backoffMs(runtime.random('tasks'), attempt, FIRST_WRITE_RETRY_MS, MAX_WRITE_RETRY_MS)
       do await runtime.sleep(delayMs, signal)
-      while (outageMonitor.isInOutage && !signal.aborted)
+      while ((outageMonitor.isInOutage || isPaused()) && !signal.aborted)
     }
   }
 

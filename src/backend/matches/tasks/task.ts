@@ -10,10 +10,12 @@ import { toJson } from '../rules/to-json.ts'
 /** Applies to a task, and to its answer. */
 export const MAX_TASK_BYTES = 4 * 1024
 export const TASK_STARTS_PER_SECOND = 2
-/** Limits what a match can cost while no player takes part. */
-export const MAX_RUNS_WITHOUT_MOVE = 200
+/** Limits what a match can cost while no player takes part. Retries do not count, or a long outage would strand the match. */
+export const MAX_TASKS_WITHOUT_MOVE = 200
 /** Exceeds the hook's time limit. It doubles with each attempt. */
 export const FIRST_TASK_RETRY_MS = 40_000
+/** Retries end when the match expires. The range of the alert `GamemeshTasksFailing` must span three of these delays. */
+export const MAX_TASK_RETRY_MS = 10 * 60_000
 /** If the runner is gone, only this share of the delay applies. A task that crashes its servers therefore still backs off. */
 const GONE_RUNNER_SHARE = 0.1
 /** A server without the hook can only fail, so it leaves the other servers' sweeps this long to take over first. */
@@ -58,7 +60,9 @@ export function assignTask(match: Match, isMove: boolean, runId: string, nowMs: 
   if (!isRunningWithRules(match)) return match
 
   const next = isMove && match.taskRunCount ? { ...match, taskRunCount: 0 } : match
-  return next.task && !next.task.run ? startRun(next, next.task, runId, nowMs) : next
+  const { task, taskRunCount = 0 } = next
+  if (!task || task.run || taskRunCount >= MAX_TASKS_WITHOUT_MOVE) return next
+  return startRun({ ...next, taskRunCount: taskRunCount + 1 }, task, runId, nowMs)
 }
 
 /** Returns the wall time at which the task runs again, unless it has an answer by then. A pause postpones that time. */
@@ -75,7 +79,7 @@ export function takeoverAtMs({ clock, peers, tasks }: TakeoverDeps, match: Match
   const retryAtMs = taskRetryAtMs(clock, match, nowMs)
   if (!tasks.hasHook) return retryAtMs + MISSING_HOOK_DELAY_MS
   if (!peers.isGone(run.server)) return retryAtMs
-  return Math.min(retryAtMs, run.startAtMs + GONE_RUNNER_SHARE * retryDelayMs(match, attempt))
+  return Math.min(retryAtMs, run.startAtMs + retryDelayMs(match, attempt, GONE_RUNNER_SHARE))
 }
 
 export function isTakeoverDue(deps: TakeoverDeps, match: Match, nowMs: number): boolean {
@@ -91,25 +95,23 @@ export function takeOverIfDue(deps: TakeoverDeps, match: Match, nowMs: number): 
   return { ...started, clock: match.clock, expiresAtMs: match.expiresAtMs }
 }
 
-/** Postpones the takeover, unless another server has already taken over. The attempt stays the same. */
+/** Postpones the takeover, unless another server has already taken over. It restores `attempt`, because waiting is not a failure. */
 export function extendRun(
   { runId, clock }: Pick<TakeoverDeps, 'runId' | 'clock'>,
   match: Match,
+  attempt: number,
   nowMs: number,
 ): Match {
   if (!isRunningWithRules(match) || match.task?.run?.server !== runId) return match
 
-  const retryAtMs = matchTimeMs(clock.settle(match, nowMs)) + retryDelayMs(match, match.task.attempt)
-  return { ...match, task: { ...match.task, run: { ...match.task.run, retryAtMs } } }
+  const retryAtMs = matchTimeMs(clock.settle(match, nowMs)) + retryDelayMs(match, attempt)
+  return { ...match, task: { ...match.task, attempt, run: { ...match.task.run, retryAtMs } } }
 }
 
 /** The match's clock must be settled. */
 function startRun(match: RulesMatch, task: PendingTask, server: string, nowMs: number): RulesMatch {
-  const { taskRunCount = 0, taskStartsMs = [] } = match
-  if (taskRunCount >= MAX_RUNS_WITHOUT_MOVE) return { ...match, task: { ...task, run: undefined } }
-
   // A start that is still ahead belongs to a run that this one replaces.
-  const startsMs = taskStartsMs.filter((atMs) => atMs <= nowMs)
+  const startsMs = match.taskStartsMs?.filter((atMs) => atMs <= nowMs) ?? []
   const startAtMs = Math.max(nowMs, (startsMs.at(-TASK_STARTS_PER_SECOND) ?? -Infinity) + 1_000)
   const attempt = task.attempt + 1
   const retryAtMs = matchTimeMs(match) + retryDelayMs(match, attempt)
@@ -117,12 +119,12 @@ function startRun(match: RulesMatch, task: PendingTask, server: string, nowMs: n
   return {
     ...match,
     task: { ...task, attempt, run: { server, startAtMs, retryAtMs } },
-    taskRunCount: taskRunCount + 1,
     taskStartsMs: [...startsMs, startAtMs].slice(-TASK_STARTS_PER_SECOND - 1),
   }
 }
 
 /** Adds up to 10% of jitter. It comes from the match ID, so that every server computes the same delay. */
-function retryDelayMs({ matchId }: RulesMatch, attempt: number): number {
-  return Math.round(FIRST_TASK_RETRY_MS * 2 ** (attempt - 1) * (1 + (fnv1a(matchId) % 100) / 1_000))
+function retryDelayMs({ matchId }: RulesMatch, attempt: number, share = 1): number {
+  const delayMs = Math.min(share * FIRST_TASK_RETRY_MS * 2 ** (attempt - 1), MAX_TASK_RETRY_MS)
+  return Math.round(delayMs * (1 + (fnv1a(matchId) % 100) / 1_000))
 }

@@ -162,10 +162,22 @@ describe('the cost of tasks', () => {
   it('[TASK-5] is one call for each task, however long it waits', async () => {
     const onTask = (): Promise<object> => runtime.sleep(25_000).then(() => ({}))
     const { calls, startAlone, runtime, advance } = await taskCluster({ queue: { isAsync: true }, onTask })
-    for (let task = 0; task < 300; task++) await (await startAlone(`guest ${task}`)).move({ task })
+    for (let task = 0; task < 30; task++) await (await startAlone(`guest ${task}`)).move({ task })
 
     await advance(200_000)
-    expect([calls.length, new Set(calls.map(({ id }) => id)).size]).toEqual([300, 300])
+    expect([calls.length, new Set(calls.map(({ id }) => id)).size]).toEqual([30, 30])
+  })
+
+  it.each([
+    ['a live task behind asynchronous ones', { isAsync: true as const }, {}, 10],
+    ['an asynchronous task behind live ones', {}, { isAsync: true as const }, 100],
+  ])('[TASK-5] does not include a wait for %s', async (_name, queue, otherMode, slots) => {
+    const other = { name: 'other', ...otherMode }
+    const { calls, startAlone } = await taskCluster({ queue, otherQueues: [other] })
+    for (let task = 0; task <= slots; task++) await (await startAlone(`guest ${task}`)).move({ task })
+
+    await (await startAlone('ann', other)).move({ task: 'other' })
+    expect(calls.slice(slots)).toMatchObject([{ task: 'other' }])
   })
 
   it('[TASK-5] does not grow if a stale replica shows an answered task as pending', async () => {

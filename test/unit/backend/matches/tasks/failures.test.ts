@@ -4,7 +4,7 @@ import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.t
 import { player } from '../../../../support/backend/match-cluster.ts'
 import { directRules, type VirtualCpu } from '../../../../support/direct-rules.ts'
 import * as rules from '../../../../support/tasks/rules.ts'
-import { connectedMatch, unattendedMatch } from './fixture.ts'
+import { connectedMatch, taskCluster, unattendedMatch } from './fixture.ts'
 
 const MODES = [{}, { isAsync: true as const }]
 
@@ -60,6 +60,37 @@ describe('a hook that fails', () => {
     await match.move({ task: 'a' })
     await advance(500_000)
     expect(calls).toHaveLength(4)
+  })
+
+  it('[TASK-3] runs again within 11 minutes, even after 200 failures', async () => {
+    const { match, calls, memory, context, advance } = await unattendedMatch({ onTask: throwError })
+    await match.move({ task: 'a' })
+    await advance(5_000)
+
+    // Editing the row saves simulating a day and a half.
+    const { deadline } = context()
+    const { version = 0, data = '' } = (await memory.read('matches', match.matchId, 'serial', deadline)) ?? {}
+    const edited = data.replaceAll(/"(attempt|taskRunCount)":1/g, '"$1":200')
+    await memory.compareAndSet(
+      'matches',
+      match.matchId,
+      version,
+      { version: version + 1, data: edited },
+      deadline,
+    )
+
+    await advance(60_000 + 660_000)
+    expect(calls).toHaveLength(3)
+  })
+
+  it('[TASK-3] does not back off further because its task has waited for a slot', async () => {
+    const { startAlone, main, errors, advance } = await taskCluster({ queue: { isAsync: true } })
+    for (let task = 0; task < 20; task++) await (await startAlone(`guest ${task}`)).move({ task }, main)
+    const last = await startAlone()
+    await last.move({ task: 'a' }, main)
+
+    await advance(95_000)
+    expect(errors).toContainEqual(expect.objectContaining({ match_id: last.matchId, attempt: 1 }))
   })
 
   it("[TASK-3] is replaced by another server's if the player's server has none", async () => {
@@ -150,6 +181,34 @@ describe('a timer that cannot fire', () => {
 })
 
 describe('an answer', () => {
+  it.each(MODES)('[TASK-4] is kept while broken rules pause %j', async (mode) => {
+    let isBroken = false
+    const reduce: typeof rules.reduce = (...args) => (isBroken ? throwError() : rules.reduce(...args))
+    const queue = { ...mode, rules: directRules({ ...rules, reduce }) }
+    const { match, calls, outcomes, advance } = await unattendedMatch({ queue })
+    await match.move({ timerMs: 60_000 })
+    await advance(50_000)
+    await match.move({ task: 'a' })
+
+    isBroken = true
+    await advance(12_000)
+    await match.get()
+    await calls[0]?.answer({ result: 'won' })
+    await advance(420_000)
+    isBroken = false
+    await advance(900_000)
+    expect([outcomes, await match.state()]).toEqual([['answered'], ['a']])
+  })
+
+  it('[TASK-2] counts as canceled if another server has canceled its task', async () => {
+    const { match, calls, outcomes, main, advance } = await unattendedMatch()
+    await match.move({ task: 'a' }, main)
+    await match.move({ task: null })
+    await calls[0]?.answer()
+    await advance(1_000)
+    expect(outcomes).toEqual(['canceled'])
+  })
+
   it.each([connectedMatch, unattendedMatch])(
     '[TASK-4] is kept while the store is down for a minute (%#)',
     async (start) => {

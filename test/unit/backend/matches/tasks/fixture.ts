@@ -1,4 +1,5 @@
 import type { OnTask, TaskRequest } from '../../../../../src/backend/index.ts'
+import { createMetrics } from '../../../../../src/backend/telemetry/metrics.ts'
 import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
 import { StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
 import { createCluster } from '../../../../support/backend/match-cluster.ts'
@@ -13,6 +14,7 @@ export interface Call extends TaskRequest {
 
 interface Options {
   readonly queue?: Partial<Queue>
+  readonly otherQueues?: readonly Partial<Queue>[]
   /** By default, the hook waits until the test answers its call. */
   readonly onTask?: OnTask
   readonly serversWithHook?: readonly string[]
@@ -21,7 +23,12 @@ interface Options {
 const unavailable = () => Promise.reject(new StoreUnavailableError('the store is down'))
 
 /** Requests go to the regional server, and the main server runs the matcher and the sweeps. */
-export async function taskCluster({ queue, onTask, serversWithHook = ['main', 'regional'] }: Options = {}) {
+export async function taskCluster({
+  queue,
+  otherQueues = [],
+  onTask,
+  serversWithHook = ['main', 'regional'],
+}: Options = {}) {
   const calls: Call[] = []
   const hookOf =
     (server: string): OnTask =>
@@ -35,14 +42,25 @@ export async function taskCluster({ queue, onTask, serversWithHook = ['main', 'r
       return onTask ? onTask(request) : promise
     }
   const hooks = Object.fromEntries(serversWithHook.map((server) => [server, hookOf(server)]))
-  const cluster = createCluster({ rules: directRules(rules), minPlayers: 1, ...queue }, {}, hooks)
+  const outcomes: string[] = []
+  const metrics = () => ({
+    ...createMetrics('main').matches,
+    taskFinished: (_queue: string, outcome: string) => void outcomes.push(outcome),
+  })
+  const queues = [queue, ...otherQueues].map((fields) => ({
+    rules: directRules(rules),
+    minPlayers: 1,
+    ...fields,
+  }))
+  const cluster = createCluster(queues, { main: metrics(), regional: metrics() }, hooks)
   const { memory, faults, runtime, context, advance } = cluster
   await advance(6_000)
 
-  async function startAlone(userId = 'ann') {
+  async function startAlone(userId = 'ann', { name = 'duel', isAsync } = queue ?? {}) {
     const { ticket } = await cluster.put(userId, undefined, {
       lobby: 'new',
-      ...(queue?.isAsync && { isAsync: true }),
+      queue: name,
+      ...(isAsync && { isAsync: true }),
     })
     const match = cluster.matchOf(ticket.matchId ?? '')
     await match.start(userId)
@@ -68,7 +86,7 @@ export async function taskCluster({ queue, onTask, serversWithHook = ['main', 'r
     Object.assign(faults.store, memory)
   }
 
-  return { ...cluster, calls, startAlone, failStoreFor }
+  return { ...cluster, calls, outcomes, startAlone, failStoreFor }
 }
 
 /** Ann plays alone, and is connected to the regional server. */
