@@ -7,9 +7,9 @@ import { onTask, THREADS } from './on-task.ts'
 function think(
   level: Level,
   fen: string,
-  { turnStartedAtMs = 0, signal = new AbortController().signal } = {},
+  { queue = 'chess', turnStartedAtMs = 0, signal = new AbortController().signal } = {},
 ) {
-  return onTask({ task: { fen, level, turnStartedAtMs }, signal })
+  return onTask({ queue, task: { fen, level, turnStartedAtMs }, signal })
 }
 
 async function levelsThatPlay(san: string, fen: string): Promise<Level[]> {
@@ -47,16 +47,22 @@ test('a task that is canceled or has waited too long gets no search', async (con
   await Promise.all(running)
 })
 
-test('an older turn goes ahead of 300 new games', async () => {
-  const resigned = new AbortController()
-  const options = { turnStartedAtMs: 1, signal: resigned.signal }
-  const flood = Promise.allSettled(
-    Array.from({ length: 300 }, () => think('Medium', DEFAULT_POSITION, options)),
-  )
+for (const [title, game, others] of [
+  ['an older turn goes ahead of 300 new games', {}, { turnStartedAtMs: 1 }],
+  ['a live game does not wait for 300 daily games', {}, { queue: 'daily-1' }],
+  ['a daily game does not wait for 300 live games', { queue: 'daily-1' }, {}],
+] as const) {
+  test(title, async () => {
+    const resigned = new AbortController()
+    const options = { ...others, signal: resigned.signal }
+    const flood = Promise.allSettled(
+      Array.from({ length: 300 }, () => think('Medium', DEFAULT_POSITION, options)),
+    )
 
-  await think('Easy', DEFAULT_POSITION)
-  resigned.abort()
+    await think('Easy', DEFAULT_POSITION, game)
+    resigned.abort()
 
-  const searched = (await flood).filter(({ status }) => status === 'fulfilled')
-  assert.ok(searched.length < 300)
-})
+    const searched = (await flood).filter(({ status }) => status === 'fulfilled')
+    assert.ok(searched.length < 300)
+  })
+}
