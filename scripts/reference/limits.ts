@@ -329,7 +329,7 @@ const SUBJECTS: readonly Subject[] = [
       ["Tasks since a player's last move", count(task.MAX_TASKS_WITHOUT_MOVE), 'The task waits for a move.'],
       [
         'Calls of `onTask` at once on one server',
-        `${MAX_LIVE_TASKS} for live matches, and ${MAX_ASYNC_TASKS} for asynchronous matches`,
+        `${MAX_LIVE_TASKS} for live matches, and ${MAX_ASYNC_TASKS} for each asynchronous queue`,
         'The others wait in turn.',
       ],
     ],

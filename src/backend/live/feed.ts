@@ -87,6 +87,8 @@ export class Feed {
   unfollowTicket: (() => void) | undefined
   /** Set once the feed follows its session. */
   player: FeedPlayer | undefined
+  /** The number of matches whose view this feed is waiting for. */
+  lateViews = 0
   isOpen = true
   lastReceivedAtMs: number
   /**

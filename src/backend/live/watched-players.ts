@@ -131,7 +131,7 @@ export class WatchedPlayers implements PlayerListener {
     ids: readonly string[],
     read: () => Promise<ReadonlyMap<string, PlayerState>>,
   ): Promise<void> {
-    // Only backlogs share these strings, and keeping them would cost up to 800 KB for each feed.
+    // Frees the cached snapshots at each poll. They can take 800 KB per feed, and help only while its backlog drains.
     this.#snapshotJsonByPlayer.clear()
     // Report a missing player as removed only if the player was known before the read began.
     const known = new Map(ids.map((id) => [id, this.#newestByPlayer.get(id)]))

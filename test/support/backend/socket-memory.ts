@@ -106,6 +106,7 @@ const SCENARIOS: Record<ClientMessage['type'], Record<string, Scenario>> = {
     'matches that then end': { messages: watchOwnMatches, afterward: endMatches, response: 'match_summary' },
     'finished matches': { messages: watchOwnMatches, response: 'match' },
     'finished matches whose view fails': {
+      maxKiB: 200,
       messages(userId) {
         brokenViews.add(userId)
         return watchOwnMatches(userId)

@@ -77,7 +77,8 @@ export class TaskRunner {
   /** Each match's last run, so that a read does not repeat it. The row still names this server if the run failed or the read is stale. */
   readonly #endedRuns = new BoundedMap<string, { attemptKey: string; version: number }>(MAX_REMEMBERED_RUNS)
   readonly #liveSlots = new Semaphore(MAX_LIVE_TASKS)
-  readonly #asyncSlots = new Semaphore(MAX_ASYNC_TASKS)
+  /** Each queue has its own, so that a hook that hangs in one queue does not stall the others. */
+  readonly #asyncSlots = new Map<string, Semaphore>()
   readonly #hookDeadlines = new Set<Deadline>()
   readonly #logLines: TokenBuckets
 
@@ -122,7 +123,7 @@ export class TaskRunner {
     const { signal } = run.canceled
     const startAtMs = run.task.run?.startAtMs ?? 0
     const { id, attempt } = run.task
-    const slots = run.row.isAsync ? this.#asyncSlots : this.#liveSlots
+    const slots = this.#slotsFor(run.row)
     this.#runs.set(run.row.matchId, run)
 
     const useSlot = async () => {
@@ -148,6 +149,13 @@ export class TaskRunner {
     } finally {
       this.#end(run)
     }
+  }
+
+  #slotsFor({ queue, isAsync }: Match): Semaphore {
+    if (!isAsync) return this.#liveSlots
+    const slots = this.#asyncSlots.get(queue) ?? new Semaphore(MAX_ASYNC_TASKS)
+    this.#asyncSlots.set(queue, slots)
+    return slots
   }
 
   /** A canceled call keeps its slot until it returns or times out, because the hook may ignore its signal. */

@@ -171,6 +171,12 @@ describe('the cost of tasks', () => {
   it.each([
     ['a live task behind asynchronous ones', { isAsync: true as const }, {}, 10],
     ['an asynchronous task behind live ones', {}, { isAsync: true as const }, 100],
+    [
+      "an asynchronous task behind another queue's",
+      { isAsync: true as const },
+      { isAsync: true as const },
+      10,
+    ],
   ])('[TASK-5] does not include a wait for %s', async (_name, queue, otherMode, slots) => {
     const other = { name: 'other', ...otherMode }
     const { calls, startAlone } = await taskCluster({ queue, otherQueues: [other] })

@@ -16,4 +16,8 @@ it('[LIVE-952] a socket retains little memory after each kind of message at its 
     .split('\n')
     .map((line) => JSON.parse(line))
   expect(results.filter(({ retainedKiB, maxKiB }) => retainedKiB <= 0 || retainedKiB > maxKiB)).toEqual([])
+
+  const [idle] = results
+  const finished = results.find(({ name }) => name === 'finished matches')
+  expect(finished.retainedKiB - idle.retainedKiB).toBeLessThan(30)
 })
