@@ -194,7 +194,7 @@ function findUnavailableRegions(
     .filter((region) => !hasLease(registry, region))
     .map((region) =>
       failure(
-        `region ${region} is unavailable: none of its servers is running`,
+        `region ${region} is unavailable: none of its servers is running, or none can use the store`,
         regionsWithSessions.includes(region)
           ? `start a server for ${region}, or relocate its sessions to other regions: ${SHELL_COMMAND} regions drain ${region}`
           : `start a server for ${region}, or, if the region is retired, remove it: ${SHELL_COMMAND} regions remove ${region}`,

@@ -1,3 +1,4 @@
+import { between } from '../../base/rng.ts'
 import { queueOfShard } from '../matches/reminders/reminders.ts'
 import { FollowedTickets } from '../matchmaking/followed-tickets.ts'
 import { LobbyService } from '../matchmaking/lobby-service.ts'
@@ -15,6 +16,8 @@ import type { MeshMember } from '../regions/discovery/mesh-port.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import { isHealthyMember } from '../regions/health/server-health.ts'
 import { composeMatches, type MatchesCluster, type MatchesDeps, type MatchPorts } from './matches.ts'
+
+const MAX_OFFER_RETRY_MS = 500
 
 /** The parts of matchmaking that differ between production and the simulation. */
 export interface MatchmakingPorts extends MatchPorts {
@@ -142,10 +145,16 @@ function exchangeOffers(
     if (changes[0]) metrics?.offersTransferred(queueOf(changes[0].offer), 'received')
     for (const change of changes) matchmaker.receive(change)
   }
+  // Each poll repeats an offer, but a link that flaps in step with the polls would lose every one of them.
+  const sendWithRetry = async (name: string, json: string) => {
+    if (await mesh.send(name, 'offers', json)) return
+    await runtime.sleep(between(runtime.random('offers'), 0, MAX_OFFER_RETRY_MS))
+    await mesh.send(name, 'offers', json)
+  }
   const offers = new OfferSender(runtime, (queue, json) => {
     metrics?.offersTransferred(queue, 'sent')
     const matcher = matcherOf(queue)
-    if (matcher && !matcher.isSelf) void mesh.send(matcher.name, 'offers', json)
+    if (matcher && !matcher.isSelf) void sendWithRetry(matcher.name, json)
     else receiveOffers(json)
   })
   return { offers, receiveOffers }

@@ -102,11 +102,11 @@ const SCENARIOS: Record<ClientMessage['type'], Record<string, Scenario>> = {
   },
   watch_matches: {
     'unknown matches': { messages: () => [{ ids: times(MAX_OPEN_SEATS, () => randomUUID()) }] },
-    'unfinished matches': { maxKiB: 200, messages: watchOwnMatches, response: 'match' },
+    'unfinished matches': { maxKiB: 125, messages: watchOwnMatches, response: 'match' },
     'matches that then end': { messages: watchOwnMatches, afterward: endMatches, response: 'match_summary' },
     'finished matches': { messages: watchOwnMatches, response: 'match' },
     'finished matches whose view fails': {
-      maxKiB: 200,
+      maxKiB: 125,
       messages(userId) {
         brokenViews.add(userId)
         return watchOwnMatches(userId)

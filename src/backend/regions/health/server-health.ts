@@ -5,6 +5,7 @@ import type { ServerLease, ServerRegistry } from '../discovery/server-registry.t
 import type { OutageMonitor } from '../outages/outage-monitor.ts'
 import type { PeerMonitor } from '../outages/peer-monitor.ts'
 import { ClockCheck } from './clock-check.ts'
+import { FailureScore } from './failure-score.ts'
 import { HEALTH_PROBLEMS, type HealthProblem } from './health-problems.ts'
 
 const TICK_MS = 1_000
@@ -16,10 +17,7 @@ const SLOW_MS = 1_000
 const RELIABLE_SLOW_MS = SLOW_MS / 2
 /** A reliable peer has had no failure for this long. */
 const RELIABLE_AFTER_MS = 10_000
-/** A failure adds this much to the score, and a successful call subtracts 1. There is about one call per second. */
-const FAILURE_POINTS = 3
-/** A server becomes unhealthy at this score, and healthy again at 0, so one that flaps stays unhealthy. */
-const UNHEALTHY_SCORE = 3 * FAILURE_POINTS
+const MAX_FAILED_CALLS = 3
 /** Three lease renewals. */
 const RECENT_MS = 6_000
 /** This many pings outlast a new server's join. */
@@ -35,7 +33,7 @@ export interface ServerHealthDeps {
   readonly log: Logger
 }
 
-type Outages = Pick<OutageMonitor, 'isInOutage'>
+type Outages = Pick<OutageMonitor, 'isInOutage' | 'isFlapping'>
 
 interface Peers {
   /** Resolves with true if `isReliable` is true on another server. */
@@ -61,8 +59,9 @@ export class ServerHealth {
   readonly #stop = new AbortController()
   /** The failures since the last tick. */
   readonly #failures: HealthProblem[] = []
-  #score = 0
-  #storeProblem: HealthProblem | undefined
+  readonly #storeScore = new FailureScore(MAX_FAILED_CALLS)
+  readonly #meshScore = new FailureScore(MAX_FAILED_PINGS)
+  #storeProblem: HealthProblem = 'store'
   #hasLastCallFailed = true
   #callStartedAtMs = Infinity
   #slowOrFailedAtMs = -Infinity
@@ -72,8 +71,7 @@ export class ServerHealth {
   #pausedAtMs = -Infinity
   #busyAtMs = -Infinity
   #clockWrongAtMs = -Infinity
-  #failedPings = 0
-  #pingFailedAtMs = -Infinity
+  #meshCheckedAtMs = -Infinity
   #logged: HealthProblem | 'skewed' | undefined
 
   constructor({ registry, runtime, log, idleMs = () => runtime.monotonicNowMs() }: ServerHealthDeps) {
@@ -85,9 +83,9 @@ export class ServerHealth {
 
   /** Why this server is unhealthy, or undefined if it is healthy. */
   get problem(): HealthProblem | undefined {
-    if (this.#storeProblem) return this.#storeProblem
+    if (this.#storeScore.isHigh) return this.#storeProblem
     if (this.clock.isSystemSkewed && this.#isRecent(this.#clockWrongAtMs)) return 'clock'
-    if (this.#failedPings >= MAX_FAILED_PINGS && this.#isRecent(this.#pingFailedAtMs)) return 'mesh'
+    if (this.#meshScore.isHigh && this.#isRecent(this.#meshCheckedAtMs)) return 'mesh'
     return undefined
   }
 
@@ -127,7 +125,7 @@ export class ServerHealth {
       await call()
       this.#hasLastCallFailed = false
       if (wasSlow()) this.#recordFailure('slow')
-      else if (!this.#isRecent(this.#pausedAtMs)) this.#score = Math.max(0, this.#score - 1)
+      else if (!this.#isRecent(this.#pausedAtMs)) this.#storeScore.recordSuccess()
     } catch (error) {
       this.#hasLastCallFailed = true
       this.#runtime.clock.distrustSystem()
@@ -151,15 +149,16 @@ export class ServerHealth {
     const opposed = await this.clock.run(peers)
     if (opposed.some(({ isReliable }) => isReliable)) this.#clockWrongAtMs = runtime.monotonicNowMs()
 
-    // Only matchmaking needs the mesh.
-    const connected = peers.filter(
-      ({ isReliable, isInMesh, descriptor }) => isReliable && isInMesh && descriptor.queueDigests,
-    )
-    if (connected.length === 0 || this.#isRecent(this.#busyAtMs)) return
+    // Only matchmaking needs the mesh. It takes two other servers to show that the mesh works without this one.
+    const connected = peers.filter(({ isInMesh, descriptor }) => isInMesh && descriptor.queueDigests)
+    if (connected.length < 2 || !connected.some(({ isReliable }) => isReliable)) return
+    if (this.#isRecent(this.#busyAtMs)) return
 
     const hasReached = await canReach(connected.slice(0, QUERIED_PEERS).map(({ name }) => name))
-    this.#failedPings = hasReached ? 0 : this.#failedPings + 1
-    if (!hasReached) this.#pingFailedAtMs = runtime.monotonicNowMs()
+    if (!this.#isRecent(this.#meshCheckedAtMs)) this.#meshScore.reset()
+    if (hasReached) this.#meshScore.recordSuccess()
+    else this.#meshScore.recordFailures(1)
+    this.#meshCheckedAtMs = runtime.monotonicNowMs()
   }
 
   /** A lease outlives its server. After a long gap, such as a sleep, even a lease that has changed can be old. */
@@ -192,24 +191,21 @@ export class ServerHealth {
     this.#idleAtTickMs = idleMs
   }
 
-  async #checkStore(peers: Peers, { isInOutage }: Outages): Promise<void> {
+  async #checkStore(peers: Peers, { isInOutage, isFlapping }: Outages): Promise<void> {
     // A pause also looks like an outage, and must not count twice.
     const wasPaused = this.#isRecent(this.#pausedAtMs)
-    if (isInOutage && !wasPaused) this.#recordFailure('store')
+    if ((isInOutage || isFlapping) && !wasPaused) this.#recordFailure('store')
     const failures = this.#failures.splice(0)
-    if (failures.length === 0 && !this.#storeProblem) return
+    if (failures.length === 0 && !this.#storeScore.isHigh) return
+    if (!this.#storeScore.isHigh) this.#storeProblem = failures.at(-1) ?? 'store'
 
     // A server that keeps pausing misses every response, and a site that is cut off can reach no reliable peer.
     const isLocalProblem =
       (wasPaused && this.#hasReliableLease) ||
       (await Promise.all([peers.hasReliablePeer(), isInOutage && peers.isPartitioned()])).includes(true)
-    if (isLocalProblem)
-      this.#score = Math.min(UNHEALTHY_SCORE, this.#score + failures.length * FAILURE_POINTS)
+    if (isLocalProblem) this.#storeScore.recordFailures(failures.length)
     // Without a reliable peer, a server that works at all is better than none.
-    else if (!this.#hasLastCallFailed && !isInOutage) this.#score = 0
-
-    if (this.#score === UNHEALTHY_SCORE) this.#storeProblem ??= failures.at(-1)
-    if (this.#score === 0) this.#storeProblem = undefined
+    else if (!this.#hasLastCallFailed && !isInOutage) this.#storeScore.reset()
   }
 
   #logChange(): void {

@@ -19,6 +19,9 @@ const MAX_PROBE_TIMEOUT_MS = 30_000
 const RECENT_SUCCESS_MS = 1_200
 /** Players get a message in each phase. It pauses their clocks for the grace period, so the next must arrive sooner. */
 const PHASE_MS = 3_000
+/** A frozen Cassandra node fails fewer probes in this time, because the driver soon stops using it. */
+const FLAPPING_FAILURES = 6
+const FLAPPING_WINDOW_MS = 30_000
 
 export interface OutageMonitorDeps {
   readonly store: { check(deadline: Deadline): Promise<void> }
@@ -41,6 +44,8 @@ export class OutageMonitor {
   #ended: readonly Outage[] = []
   /** Undefined until the monitor starts. */
   #lastSuccess: { readonly atMs: number; readonly blockedMs: number } | undefined
+  /** When the latest probes failed, newest first. */
+  #failedAtMs: readonly number[] = []
   #lastRenewal: PeerOutages | undefined
   /** Undefined until the registry has been read. */
   #peers: readonly PeerOutages[] | undefined
@@ -62,6 +67,13 @@ export class OutageMonitor {
 
   get isInOutage(): boolean {
     return this.#current() !== undefined
+  }
+
+  /** True while probes keep failing, even if the successes between them prevent an outage. */
+  get isFlapping(): boolean {
+    const ageMs = (index: number) =>
+      this.#deps.runtime.monotonicNowMs() - (this.#failedAtMs[index] ?? -Infinity)
+    return ageMs(0) < 2 * MAX_PROBE_INTERVAL_MS && ageMs(FLAPPING_FAILURES - 1) < FLAPPING_WINDOW_MS
   }
 
   /** Changes when an outage begins or ends, and every few seconds in between. */
@@ -116,6 +128,7 @@ export class OutageMonitor {
       await withDeadline(runtime, timeoutMs, (deadline) => store.check(deadline))
       this.#recordSuccess()
     } catch (error) {
+      this.#failedAtMs = [runtime.monotonicNowMs(), ...this.#failedAtMs].slice(0, FLAPPING_FAILURES)
       log.debug('failed to probe the store', { error: errorMessage(error) })
     }
   }

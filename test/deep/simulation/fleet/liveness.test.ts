@@ -9,6 +9,8 @@ const LATER = { onset: 'while running', atMs: 15_000 } as const
 const FAULTS: PlannedFault[] = [
   { ...LATER, name: 'dead' },
   { ...LATER, name: 'no store' },
+  { ...LATER, name: 'no writes', isSilent: true },
+  { ...LATER, name: 'no mesh' },
   { ...LATER, name: 'clock jump reversed', offsetMs: HOUR_MS, downMs: 1_000 },
   { name: 'clock ahead', onset: 'from boot', atMs: 0, offsetMs: HOUR_MS },
 ]

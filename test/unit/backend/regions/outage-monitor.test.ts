@@ -53,6 +53,18 @@ describe('the outage monitor', () => {
     },
   )
 
+  it('[HEALTH-1] reports a link that keeps losing every third probe, but not at once', async () => {
+    const { monitor, store, advance } = await startMonitor()
+    let probes = 0
+    store.check = async (deadline) => (++probes % 3 === 0 ? hang(deadline) : undefined)
+    const seen: boolean[] = []
+    for (let second = 0; second < 25; second++) {
+      await advance(1_000)
+      seen.push(monitor.isFlapping)
+    }
+    expect(seen.indexOf(true)).toBeGreaterThan(10)
+  })
+
   it('[MATCH-200] does not count a store that stays slow', async () => {
     const { monitor, store, runtime, advance } = await startMonitor()
     store.check = () => runtime.sleep(2_500)

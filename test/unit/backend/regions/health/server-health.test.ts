@@ -36,7 +36,13 @@ function createCluster(nodeErrorsMs = [0]) {
       { servers: [...leases.values()], ...(lastRenewal && { lastRenewal }) },
     )
 
-    const faults = { call: async () => {}, isBusy: false, isInMesh: true, isInOutage: false }
+    const faults = {
+      call: async () => {},
+      isBusy: false,
+      isInMesh: true,
+      isInOutage: false,
+      isFlapping: false,
+    }
     const readClocks = () =>
       nodeErrorsMs.map((errorMs) => ({ node: 'node', nowMs: Promise.resolve(clock.trueMs() + errorMs) }))
     const idleMs = () => (faults.isBusy ? 0 : scheduler.nowMs)
@@ -101,13 +107,15 @@ const FAULTS: [problem: string, set: (server: Server, isOn: boolean) => unknown]
 
 describe.each(FAULTS)('the problem "%s"', (problem, setFault) => {
   it('[HEALTH-1] makes its server unhealthy until it ends', async () => {
-    const { a, b, run } = await startPair()
+    const { a, b, add, run } = await startPair()
+    add()
+    await run(5_000)
     setFault(a, true)
     await run(10_000)
     expect([a.health.problem, b.health.problem]).toEqual([problem, undefined])
 
     setFault(a, false)
-    await run(15_000)
+    await run(problem === 'mesh' ? 25_000 : 15_000)
     expect(await run(MINUTE_MS)).toEqual([])
   })
 
@@ -128,10 +136,11 @@ describe.each(FAULTS)('the problem "%s"', (problem, setFault) => {
 
   if (problem !== 'store')
     it('[HEALTH-2] stops counting when the last healthy server dies', async () => {
-      const { a, b, run } = await startPair()
+      const { a, b, add, run } = await startPair()
+      const c = add()
       setFault(a, true)
-      await run(20_000)
-      b.simProcess.kill()
+      expect(await run(20_000)).toEqual([problem])
+      for (const { simProcess } of [b, c]) simProcess.kill()
       await run(8_000)
       expect(await run(MINUTE_MS)).toEqual([])
     })
@@ -147,7 +156,8 @@ describe('the store', () => {
   })
 
   it('[HEALTH-2] does not count as slow or failing while players keep the server busy', async () => {
-    const { a, run } = await startPair()
+    const { a, add, run } = await startPair()
+    add()
     a.faults.isBusy = true
     a.faults.isInMesh = false
     a.faults.call = () => a.runtime.sleep(1_500)
