@@ -20,7 +20,7 @@ interface ClockSources {
  * A wall clock that ignores a jump of the system clock at first, and forgets a jump that is reversed.
  *
  * If the jump lasts, either the old time or the new time could be wrong, so the clock keeps both as bounds. Timestamps
- * use the upper bound, so they never decrease. Expiry checks use the lower bound, so nothing expires early. The gap
+ * use the upper bound, so they do not go back. Expiry checks use the lower bound, so nothing expires early. The gap
  * between the bounds is the uncertainty. It shrinks as both bounds converge on the system time.
  */
 export class SteadyClock {
@@ -93,6 +93,7 @@ export class SteadyClock {
     this.#systemOffset = offset
     if (Math.abs(change) > JUMP_THRESHOLD_MS) {
       this.#followsSystemFromMs = Math.max(this.#followsSystemFromMs, elapsedMs + this.#jumpDelayMs)
+      // If the bounds are apart, the clock has followed an earlier jump, and this one may reverse it.
       if (this.#maxOffset - this.#minOffset < JUMP_THRESHOLD_MS) this.#offsetBeforeJump = this.#maxOffset
       else if (Math.abs(offset - this.#offsetBeforeJump) < JUMP_THRESHOLD_MS) this.#reset(offset)
       this.#sources.onJump(change)

@@ -16,7 +16,7 @@ const ACTIVE_POLL_MS = 2_000
 const ROUTED_POLL_MS = 10_000
 const RUNNER_POLL_MS = 10_000
 /** For a match that rarely changes, because a game server runs it or because it is asynchronous. */
-const SLOW_POLL_MS = 30_000
+export const SLOW_POLL_MS = 30_000
 /** A match stays open for this long after its last use, so that its limits on writes and messages still apply. */
 export const LINGER_MS = 2_000
 

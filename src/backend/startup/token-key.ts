@@ -8,7 +8,7 @@ const POLL_INTERVAL_MS = 2_000
 
 /** Stops the process if the store loses `key`, because everything else in memory is then stale too. */
 export function watchTokenKey(values: ClusterValues, key: string, runtime: Runtime): () => void {
-  // A read can miss a key that another site has only just stored, but a compare-and-set cannot.
+  // A read can miss a key that another site has committed only locally, but a compare-and-set cannot.
   const isStored = async () =>
     (await values.read(TOKEN_KEY_NAME)) === key || (await values.replace(TOKEN_KEY_NAME, key, key)) === key
   const check = async () =>

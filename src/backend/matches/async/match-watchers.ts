@@ -6,13 +6,14 @@ import { TokenBuckets } from '../../../base/token-buckets.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { isVisible, type Match } from '../match.ts'
+import { SLOW_POLL_MS } from '../next-action.ts'
 import type { MatchFeed } from '../ports.ts'
 import { hasOpenSeat, isNonmember } from '../roster.ts'
 import { MAX_OPEN_SEATS } from './async-match.ts'
 
 /** Following a match keeps its row in memory, so a socket follows only the ones that it opened last. */
 const MAX_FOLLOWED_MATCHES = 3
-/** The socket's other unfinished matches share one poll at this interval, in case a change event was lost. */
+/** The socket's other unfinished matches share one poll, at most this often, in case a change event was lost. */
 const SHARED_POLL_MS = 5_000
 const FIRST_RETRY_MS = 1_000
 /** The poll interval of an open match, so that a failing store gets no more reads than a healthy one. */
@@ -149,7 +150,8 @@ export class MatchWatchers {
   #schedulePoll(userId: string, watch: Watch): void {
     const { runtime } = this.#deps
     watch.pollAlarm ??= new Alarm(runtime, () => this.#pollNext(userId, watch))
-    watch.pollAlarm.wakeBy(runtime.monotonicNowMs() + SHARED_POLL_MS)
+    const polled = [...watch.opened.values()].filter(({ isPolled }) => isPolled).length
+    watch.pollAlarm.wakeBy(runtime.monotonicNowMs() + Math.max(SHARED_POLL_MS, SLOW_POLL_MS / polled))
   }
 
   #pollNext(userId: string, watch: Watch): void {

@@ -11,6 +11,8 @@ export interface ClockReading {
   readonly leadMs: number
   /** Half of the round trip. */
   readonly errorMs: number
+  /** True if at least two nodes show this time. */
+  readonly isConfirmed?: boolean
 }
 
 type StoreClocks = Pick<ServerRegistry, 'readClocks'>
@@ -42,9 +44,14 @@ export async function readStoreClock(
   const readings = nodes.flatMap(({ reading }) => reading ?? [])
   if (readings.length <= nodes.length / 2) return undefined
 
-  // Of two nodes, every server must choose the same one.
-  if (readings.length === 2) return readings[0]
-  return readings.sort((a, b) => a.leadMs - b.leadMs)[Math.floor(readings.length / 2)]
+  // Two readings have no median, so every server takes the node that the store lists first.
+  const median =
+    readings.length === COMPARED_NODES ? readings.toSorted((a, b) => a.leadMs - b.leadMs)[1] : readings[0]
+  if (!median) return undefined
+  return {
+    ...median,
+    isConfirmed: readings.filter(({ leadMs }) => !isSkewed(leadMs - median.leadMs)).length > 1,
+  }
 }
 
 /** Returns how far a clock is ahead of the store's, minus the measurement error. It is negative for a clock that is behind. */
@@ -58,8 +65,8 @@ export function isSkewed(skew = 0): boolean {
 }
 
 /**
- * A starting server takes the time of the running servers, if its own clock is far from that. If none is running, it
- * takes the store's time, but only if that is closer to the last lease renewal. Call this before anything uses the time.
+ * Gives a starting server the time of the running servers, or else the store's, if its own clock is far from that.
+ * Call this before anything uses the time.
  */
 export function setInitialTime(
   runtime: Runtime,
@@ -69,23 +76,28 @@ export function setInitialTime(
   const [peer] = servers
     .filter(({ timeSkewMs, descriptor }) => timeSkewMs !== undefined && !descriptor.draining)
     .sort((a, b) => b.renewedAt - a.renewedAt)
-  const renewal = peer ?? lastRenewal
   const leadMs = store.leadMs + (peer?.timeSkewMs ?? 0)
-  if (!renewal || !isSkewed(leadMs)) return
+  const isOwnClockConfirmed = store.isConfirmed && !isSkewed(store.leadMs)
+  if (!isSkewed(leadMs) || isOwnClockConfirmed) return
 
-  const ageMs = runtime.wallNowMs() - renewal.renewedAt
-  if (Math.abs(ageMs + leadMs) < Math.abs(ageMs)) runtime.clock.correct(leadMs)
+  // A single node can be wrong too, so the last lease renewal breaks the tie.
+  const ageMs = runtime.wallNowMs() - ((peer ?? lastRenewal)?.renewedAt ?? runtime.wallNowMs())
+  if (store.isConfirmed || Math.abs(ageMs + leadMs) < Math.abs(ageMs)) runtime.clock.correct(leadMs)
 }
 
 /**
  * Keeps this server's time right. The time is what `wallNowMs` returns, and it differs from the system clock after a jump.
- * No single clock is trusted: the time changes only if the store and the other servers support that.
+ * A running server changes its time only if the store and the other servers agree.
  */
 export class ClockCheck {
   leaseFields: Pick<ServerLease, 'clockSkewMs' | 'timeSkewMs'> = {}
+  /** The most by which this server's time can differ from the store's. */
+  timeErrorMs = 0
   readonly #clocks: StoreClocks
   readonly #runtime: Runtime
+  /** True once the store or a peer has shown the same time. Only such a time is passed on to new servers. */
   #isTimeVerified = false
+  #isAnyPeerSkewed = false
   #checkedLeadMs: number | undefined
 
   constructor(clocks: StoreClocks, runtime: Runtime) {
@@ -119,7 +131,7 @@ export class ClockCheck {
     const clockSkewMs = skewMs(clock.systemLeadMs(), store)
     let timeSkewMs = skewMs(0, store)
 
-    // The store's clock may have jumped since a peer measured it, so the time in the lease must also be near the store's.
+    // The store's clock may have jumped since a peer measured it, so the lease's time must also be nearer to the store's than to ours.
     const sidingWithStore = (skew: number) =>
       peers.filter(
         (peer) =>
@@ -127,15 +139,16 @@ export class ClockCheck {
           Math.abs(peer.renewedAt - storeNowMs) < Math.abs(skew) / 2,
       )
 
-    const doubtMs = Math.max(Math.abs(timeSkewMs), this.#runtime.clockUncertaintyMs())
-    if (isSkewed(doubtMs) && sidingWithStore(doubtMs).length > 0) {
+    this.timeErrorMs = Math.max(Math.abs(timeSkewMs), this.#runtime.clockUncertaintyMs())
+    if (isSkewed(this.timeErrorMs) && sidingWithStore(this.timeErrorMs).length > 0) {
       clock.correct(store.leadMs)
-      timeSkewMs = 0
+      this.timeErrorMs = timeSkewMs = 0
     }
 
-    // The store can share this machine's clock, so a jump must also have reached the other servers.
-    const isUnanimous = !isSkewed(clockSkewMs) && !peers.some((peer) => isSkewed(peer.clockSkewMs))
-    if (isUnanimous && Math.abs(clockSkewMs) <= doubtMs) clock.trustSystem()
+    // The store can share this machine's clock, so the peers must also agree. A peer's objection outlasts its restart.
+    if (peers.length > 0) this.#isAnyPeerSkewed = peers.some((peer) => isSkewed(peer.clockSkewMs))
+    const isSystemCloser = !isSkewed(clockSkewMs) && Math.abs(clockSkewMs) <= this.timeErrorMs
+    if (isSystemCloser && !this.#isAnyPeerSkewed) clock.trustSystem()
     else clock.distrustSystem()
 
     this.#isTimeVerified ||=

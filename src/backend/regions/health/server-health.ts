@@ -4,7 +4,7 @@ import type { MeshMember } from '../discovery/mesh-port.ts'
 import type { ServerLease, ServerRegistry } from '../discovery/server-registry.ts'
 import type { OutageMonitor } from '../outages/outage-monitor.ts'
 import type { PeerMonitor } from '../outages/peer-monitor.ts'
-import { ClockCheck } from './clock-check.ts'
+import { ClockCheck, isSkewed } from './clock-check.ts'
 import { FailureScore } from './failure-score.ts'
 import { HEALTH_PROBLEMS, type HealthProblem } from './health-problems.ts'
 
@@ -20,7 +20,7 @@ const RELIABLE_AFTER_MS = 10_000
 const MAX_FAILED_CALLS = 3
 /** Three lease renewals. */
 const RECENT_MS = 6_000
-/** This many pings outlast a new server's join. */
+/** A new server joins the mesh before this many pings can fail. */
 const MAX_FAILED_PINGS = 4
 /** Each check queries only a few servers, so that an outage causes few messages. */
 export const QUERIED_PEERS = 3
@@ -161,7 +161,7 @@ export class ServerHealth {
     this.#meshCheckedAtMs = runtime.monotonicNowMs()
   }
 
-  /** A lease outlives its server. After a long gap, such as a sleep, even a lease that has changed can be old. */
+  /** Returns the leases that have changed since the last read. Returns none after a long gap, because they can be old. */
   #justRenewed(leases: readonly ServerLease[]): ServerLease[] {
     const previous = this.#lastRead
     const atMs = this.#runtime.wallNowMs()
@@ -199,7 +199,8 @@ export class ServerHealth {
     if (failures.length === 0 && !this.#storeScore.isHigh) return
     if (!this.#storeScore.isHigh) this.#storeProblem = failures.at(-1) ?? 'store'
 
-    // A server that keeps pausing misses every response, and a site that is cut off can reach no reliable peer.
+    // A server that keeps pausing misses the response to every query, so it relies on the leases.
+    // A site that is cut off can reach no peer at all, so the partition itself counts.
     const isLocalProblem =
       (wasPaused && this.#hasReliableLease) ||
       (await Promise.all([peers.hasReliablePeer(), isInOutage && peers.isPartitioned()])).includes(true)
@@ -210,7 +211,8 @@ export class ServerHealth {
 
   #logChange(): void {
     const { problem } = this
-    const state = problem ?? (this.clock.isSystemSkewed ? 'skewed' : undefined)
+    const state =
+      problem ?? (this.clock.isSystemSkewed || isSkewed(this.clock.timeErrorMs) ? 'skewed' : undefined)
     if (state === this.#logged) return
     this.#logged = state
 
@@ -222,7 +224,9 @@ export class ServerHealth {
     } else if (state)
       this.#log.warn("this server's clock differs from the store's, but no better server can take over", {
         skew_ms: this.clock.leaseFields.clockSkewMs,
-        remedy: 'synchronize the clocks of the servers and the store with NTP',
+        time_error_ms: this.clock.timeErrorMs,
+        remedy:
+          'synchronize the clocks of the servers and the store with NTP; if they are right, stop all servers and start them again',
       })
     else this.#log.warn('this server passes its health checks again')
   }

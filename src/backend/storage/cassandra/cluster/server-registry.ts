@@ -14,7 +14,7 @@ import type { ConsistencyLevels } from '../connection/levels.ts'
 /** The partition key. All rows share one partition, so that one query can read them. */
 export const PARTITION = 'servers'
 const NO_TTL = 0
-/** Keeps the newest timestamp readable after the leases have expired. Its TTL keeps it out of exports. */
+/** Keeps the newest timestamp readable after the leases have expired. An export skips it, like every registry row with a TTL. */
 const LAST_WRITE = { name: 'last write', entry: '' }
 const LAST_WRITE_TTL_SECONDS = 365 * 86_400
 const READ_CLOCK = "SELECT currentTimestamp() AS time FROM system.local WHERE key = 'local'"

@@ -32,7 +32,7 @@ function createCluster(nodeErrorsMs = [0]) {
     const leadMs = (nodeErrorsMs[0] ?? 0) - clockErrorMs
     setInitialTime(
       runtime,
-      { leadMs, errorMs: 0 },
+      { leadMs, errorMs: 0, isConfirmed: nodeErrorsMs.length > 2 },
       { servers: [...leases.values()], ...(lastRenewal && { lastRenewal }) },
     )
 
@@ -206,6 +206,10 @@ describe.each([MINUTE_MS, -MINUTE_MS, HOUR_MS, -HOUR_MS])('a clock that is %d ms
     nodeErrorsMs[0] = errorMs
     a.clock.jump(errorMs)
     await run(5 * MINUTE_MS)
+    b.faults.call = fail
+    await run(MINUTE_MS)
+    b.faults.call = async () => {}
+    await run(MINUTE_MS)
     const restarted = add(errorMs)
     expect(await run(5 * MINUTE_MS)).toEqual([])
     expect([a, b, restarted].map((server) => server.errorMs())).toEqual([0, 0, 0])
@@ -230,6 +234,19 @@ describe.each([MINUTE_MS, -MINUTE_MS, HOUR_MS, -HOUR_MS])('a clock that is %d ms
     const { add, run } = createCluster()
     const first = add(errorMs)
     await run(MINUTE_MS)
+    const second = add()
+    await run(10_000)
+    expect([first.errorMs(), second.errorMs(), first.health.problem]).toEqual([0, 0, 'clock'])
+  })
+
+  it('[HEALTH-4] is outvoted by three store nodes, even if its server started first', async () => {
+    const { add, run } = createCluster([0, 0, 0])
+    const first = add(errorMs)
+    expect(first.errorMs()).toBe(0)
+
+    await run(5_000)
+    first.runtime.clock.correct(errorMs)
+    await run(5_000)
     const second = add()
     await run(10_000)
     expect([first.errorMs(), second.errorMs(), first.health.problem]).toEqual([0, 0, 'clock'])
