@@ -64,7 +64,12 @@ export class ExamplePrograms implements AsyncDisposable {
           return match
         }),
       async kill() {
-        if (child.pid && (child.exitCode ?? child.signalCode) === null) process.kill(-child.pid, 'SIGKILL')
+        try {
+          if (child.pid && (child.exitCode ?? child.signalCode) === null) process.kill(-child.pid, 'SIGKILL')
+        } catch (error) {
+          // The program can be gone before its `exit` event arrives.
+          if (Object(error).code !== 'ESRCH') throw error
+        }
         await exited
       },
     }
