@@ -98,7 +98,7 @@ export class FleetWorld {
   lost: { readonly region: string; readonly atMs: number } | undefined
   /** Called when a client's write is acknowledged. `server` is the name of the server that performed the write. */
   readonly writeListeners = new Set<(server: string, kind: Input['kind']) => void>()
-  /** The regions in which a server was dead, paused or partitioned at any time during the run. */
+  /** The regions in which a server was dead, unhealthy, paused or partitioned at any time during the run. */
   readonly unavailableRegions = new Set<string>()
   readonly crashes = new CrashPlan(this.crashPointsHit)
   /** The errors from all server logs. */

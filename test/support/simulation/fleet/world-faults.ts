@@ -142,6 +142,7 @@ export class WorldFaults {
     const ms = pick(this.#random, JUMPS_MS)
     if (server.clock.isWrong) return
     this.#world.fault('clock jump', `${server.name} ${ms}`)
+    this.#world.unavailableRegions.add(server.region)
     server.clock.jump(ms)
     if (this.#random.next() < 0.5) this.#later(() => server.clock.correct())
   }
@@ -248,6 +249,9 @@ export class WorldFaults {
     const { health } = this.#world
     this.#world.fault(fault, centers.join(' '))
     for (const dc of centers) health.out.add(dc)
+    // Only an outage that spares other servers makes a server unhealthy.
+    for (const { dc, region } of this.#servers)
+      if (centers.length === 1 && centers.includes(dc)) this.#world.unavailableRegions.add(region)
     this.#later(() => {
       for (const dc of centers) health.out.delete(dc)
     })
