@@ -71,6 +71,8 @@ export async function startStoredServer(store: Env, startMs: number, seed: numbe
   const { idleMs: _idleMs, ...services } = await openServices(config, {}, state)
   // The store keeps its real timers, which its calls need in order to finish.
   Object.assign(services.runtime, { wallNowMs, clockUncertaintyMs: () => 0 })
+  // Cassandra's clock does not follow virtual time.
+  Object.assign(services.registry, { readClocks: undefined })
 
   const calls = new Set<Promise<unknown>>()
   const rows = new Map<string, string>()
