@@ -31,6 +31,8 @@ async function startFleet(serverCount: number) {
       get(target, name) {
         const member: unknown = Reflect.get(target, name)
         if (typeof member !== 'function') return member
+        // This method returns a list of promises.
+        if (name === 'readClocks') return member.bind(target)
         return async (...args: unknown[]) => {
           store.statements += cost
           await store.stall
