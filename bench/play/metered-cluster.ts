@@ -23,7 +23,8 @@ const ENTRIES_PER_FILLING_MOVE = 11
 /** Each of the two players stays below five moves per second. */
 const FILLING_INTERVAL_MS = 110
 /** Omits what a server without players also sends: its lease, its store probe, its settings and its session count. */
-const PLAYER_STATEMENTS = /^(?!\w+ servers$|SELECT (cluster_values|match_cursors|settings|active_session))/
+const PLAYER_STATEMENTS =
+  /^(?!\w+ servers$|PROBE |SELECT (cluster_values|match_cursors|settings|active_session))/
 /** Includes the polls of a match. Subtracting their idle rate would understate the cost, because moves replace polls. */
 const MOVE_STATEMENTS = new RegExp(`${PLAYER_STATEMENTS.source}(?!.*session)`)
 

@@ -90,7 +90,7 @@ class Relay {
         return /FROM system/.test(query) ? undefined : describeQuery(query)
       }
       case EXECUTE:
-        return describeQuery(this.#preparedQuery(body))
+        return describePrepared(this.#preparedQuery(body), body)
       case BATCH:
         // A batch is named after its first statement, whose ID follows the batch's type, its size and a flag.
         return `BATCH ${tableName(this.#preparedQuery(body.subarray(4)))}`
@@ -126,6 +126,15 @@ function readLongString(bytes: Buffer): string {
 
 function describeQuery(query: string): string {
   return `${/\w+/.exec(query)?.[0]} ${tableName(query)}`
+}
+
+/** The probe of the store uses the statement that saves a cursor. Only the probe has a value that starts with a UUID. */
+function describePrepared(query: string, values: Buffer): string {
+  const name = describeQuery(query)
+  if (name !== 'UPDATE match_cursors') return name
+
+  const parts = values.toString('latin1').split('\0\0\0')
+  return parts.some((part) => /^\W+[\da-f]{8}-[\da-f]{4}-/.test(part)) ? 'PROBE match_cursors' : name
 }
 
 function tableName(query: string): string {
