@@ -299,7 +299,8 @@ export class ServerDiscovery {
           remedy: 'set MESH_ADDRESS to a port that no other program uses, or remove that variable',
         })
       this.#hasFailed = true
-      this.#failuresSinceRenewal += 1
+      // Players must not be able to take a server out of its load balancer.
+      if (!health.isTooBusyToCheck || !this.#leases) this.#failuresSinceRenewal += 1
     }
   }
 

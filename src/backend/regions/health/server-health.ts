@@ -46,10 +46,10 @@ interface Peers {
  * The rule for a server's health: a server is unhealthy if it has a problem that a reliable peer does not have.
  * A reliable peer is always healthy, so the rule never takes every server out.
  *
- * An unhealthy server acts like a dead one. It is not ready, closes its sockets, and sends the store nothing but its checks.
+ * An unhealthy server acts like a dead one. It is not ready, closes its sockets, and fails its store calls for players and matches.
  * The other servers learn the problem from its descriptor, and give it no sessions and no duties.
  *
- * Players cannot cause a problem, because the checks bypass the store limit, and a busy server ignores their failures.
+ * Players cannot cause a problem, because the checks bypass the store limit, and a busy server counts only a lasting outage.
  */
 export class ServerHealth {
   readonly clock: ClockCheck
@@ -70,6 +70,7 @@ export class ServerHealth {
   #idleAtTickMs = 0
   #pausedAtMs = -Infinity
   #busyAtMs = -Infinity
+  #outageTicks = 0
   #clockWrongAtMs = -Infinity
   #meshCheckedAtMs = -Infinity
   #logged: HealthProblem | 'skewed' | undefined
@@ -97,6 +98,11 @@ export class ServerHealth {
     return !this.problem && !isWaiting && !hadTrouble
   }
 
+  /** True if this server's own load can explain a failed check. Load delays probes, but cannot make all of them fail for long. */
+  get isTooBusyToCheck(): boolean {
+    return this.#isRecent(this.#busyAtMs) && this.#outageTicks * TICK_MS < RECENT_MS
+  }
+
   get mayUseStore(): boolean {
     return !this.problem && !(this.#hasReliableLease && this.clock.hasUncheckedJump)
   }
@@ -105,7 +111,7 @@ export class ServerHealth {
     const repeat = (work: () => Promise<void>) =>
       void every(this.#runtime, this.#stop.signal, work, () => TICK_MS)
     this.#idleAtTickMs = this.#idleMs()
-    repeat(async () => this.#watchEventLoop())
+    repeat(async () => this.#watchEventLoop(outageMonitor))
     repeat(async () => {
       await this.#checkStore(peers, outageMonitor)
       this.#logChange()
@@ -177,11 +183,13 @@ export class ServerHealth {
   }
 
   #recordFailure(problem: HealthProblem): void {
-    if (!this.#isRecent(this.#busyAtMs)) this.#failures.push(problem)
+    if (!this.isTooBusyToCheck) this.#failures.push(problem)
     this.#slowOrFailedAtMs = this.#runtime.monotonicNowMs()
   }
 
-  #watchEventLoop(): void {
+  #watchEventLoop(outageMonitor: Outages): void {
+    this.#outageTicks = outageMonitor.isInOutage ? this.#outageTicks + 1 : 0
+
     const idleMs = this.#idleMs()
     if (idleMs - this.#idleAtTickMs > TICK_MS + SLOW_MS) {
       this.#pausedAtMs = this.#runtime.monotonicNowMs()

@@ -3,6 +3,7 @@ import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts
 import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
 import { get } from '../../../support/backend/api-fixture.ts'
 import { newMain } from '../../../support/backend/composed-main.ts'
+import { MESH_OF_ONE } from '../../../support/shared-store-servers.ts'
 
 function newServer() {
   const { app, state, store, lines, advance } = newMain()
@@ -65,6 +66,29 @@ describe('readiness', () => {
       { server: 'cannot renew its lease', store: 'ok' },
     ])
   })
+
+  it.each([
+    ['idle', 503, {}],
+    ['flooded', 200, { idleMs: () => 0 }],
+  ])(
+    '[HEALTH-2] a server that is %s responds with %d while its renewals time out',
+    async (_, status, load) => {
+      const content = {
+        servers: [],
+        drainedRegions: [],
+        leasedRegions: [],
+        removedRegions: [],
+        outagesMs: new Map(),
+      }
+      const registry = { renewLease: async () => {}, read: async () => content, put: async () => {} }
+      const server = newMain({}, undefined, { registry, openMesh: async () => MESH_OF_ONE, ...load })
+      server.start()
+      await server.advance(5_000)
+      registry.renewLease = () => new Promise(() => {})
+      await server.advance(20_000)
+      expect((await get(server.app, '/ready')).status).toBe(status)
+    },
+  )
 
   it('[LOAD-4] a flood of probes causes one store check at a time', async () => {
     const { app, store, advance } = newServer()

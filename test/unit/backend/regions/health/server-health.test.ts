@@ -163,8 +163,21 @@ describe('the store', () => {
     a.faults.call = () => a.runtime.sleep(1_500)
     expect(await run(MINUTE_MS)).toEqual([])
     a.faults.call = fail
+    a.faults.isFlapping = true
+    for (let outage = 0; outage < 10; outage++) {
+      a.faults.isInOutage = true
+      expect(await run(5_000)).toEqual([])
+      a.faults.isInOutage = false
+      expect(await run(1_000)).toEqual([])
+    }
+  })
+
+  it('[HEALTH-1] makes even a busy server unhealthy once every probe has failed for several seconds', async () => {
+    const { a, run } = await startPair()
+    a.faults.isBusy = true
+    await run(5_000)
     a.faults.isInOutage = true
-    expect(await run(MINUTE_MS)).toEqual([])
+    expect(await run(10_000)).toEqual(['store'])
   })
 
   it('[HEALTH-1] keeps a server unhealthy while its link flaps', async () => {
