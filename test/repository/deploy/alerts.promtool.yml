@@ -331,6 +331,17 @@ tests:
         exp_samples: [{ labels: '{alertname="GamemeshTasksFailing",queue="chess"}', value: 1 }]
       - { expr: *stalled, eval_time: 80m, exp_samples: [] }
 
+  - name: one task is stuck in a busy queue
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x120 }
+      - { series: 'gamemesh_task_runs_total{queue="chess",outcome="answered"}', values: 0+500x120 }
+      - { series: 'gamemesh_stuck_task_runs_total{queue="chess"}', values: 0x11 1x11 2x11 3x11 4x11 5x60 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 59m
+        exp_samples: [{ labels: '{alertname="GamemeshTasksFailing",queue="chess"}', value: 1 }]
+      - { expr: *stalled, eval_time: 80m, exp_samples: [] }
+
   - name: one result is retried every 15 minutes and then dropped, and another queue's failures are brief
     input_series:
       - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x120 }

@@ -31,6 +31,8 @@ const FIRST_WRITE_RETRY_MS = 500
 const MAX_WRITE_RETRY_MS = 4_000
 /** These take about five minutes. No attempt is made, or counted, during an outage or while the rules are paused. */
 const MAX_WRITE_ATTEMPTS = 100
+/** By this attempt, the players have waited for about ten minutes. */
+const STUCK_FROM_ATTEMPT = 5
 const MAX_REMEMBERED_RUNS = 20_000
 /** A broken hook fails in every match at once. The metric still counts the failures that are not logged. */
 const LOG_LIMITS = { burstUnits: 100, msPerUnit: 100 }
@@ -41,7 +43,7 @@ export interface TaskRunnerDeps {
   readonly rules: Pick<RulesEngine, 'answer'>
   readonly clock: MatchClock
   readonly outageMonitor: Pick<OutageMonitor, 'isInOutage'>
-  readonly metrics?: Pick<MatchMetrics, 'taskFinished'> | undefined
+  readonly metrics?: Pick<MatchMetrics, 'taskFinished' | 'taskStuck'> | undefined
   readonly background: BackgroundWork
   readonly runtime: Runtime
   readonly log: Logger
@@ -223,6 +225,7 @@ export class TaskRunner {
     const { metrics, log } = this.#deps
     const outcome = error instanceof TaskFailedError ? error.outcome : 'error'
     metrics?.taskFinished(queue, outcome)
+    if (task.attempt >= STUCK_FROM_ATTEMPT) metrics?.taskStuck(queue)
     if (!this.#logLines.tryCharge(queue, 1)) return
 
     const { failure, stack } = describeThrown(error)

@@ -62,6 +62,13 @@ describe('a hook that fails', () => {
     expect(calls).toHaveLength(4)
   })
 
+  it('[TASK-3] counts as stuck from its fifth attempt', async () => {
+    const { match, calls, stuckQueues, advance } = await unattendedMatch({ onTask: throwError })
+    await match.move({ task: 'a' })
+    await advance(900_000)
+    expect([calls.length, stuckQueues]).toEqual([5, ['duel']])
+  })
+
   it('[TASK-3] runs again within 11 minutes, even after 200 failures', async () => {
     const { match, calls, memory, context, advance } = await unattendedMatch({ onTask: throwError })
     await match.move({ task: 'a' })

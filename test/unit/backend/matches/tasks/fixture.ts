@@ -43,9 +43,11 @@ export async function taskCluster({
     }
   const hooks = Object.fromEntries(serversWithHook.map((server) => [server, hookOf(server)]))
   const outcomes: string[] = []
+  const stuckQueues: string[] = []
   const metrics = () => ({
     ...createMetrics('main').matches,
     taskFinished: (_queue: string, outcome: string) => void outcomes.push(outcome),
+    taskStuck: (name: string) => void stuckQueues.push(name),
   })
   const queues = [queue, ...otherQueues].map((fields) => ({
     rules: directRules(rules),
@@ -86,7 +88,7 @@ export async function taskCluster({
     Object.assign(faults.store, memory)
   }
 
-  return { ...cluster, calls, outcomes, startAlone, failStoreFor }
+  return { ...cluster, calls, outcomes, stuckQueues, startAlone, failStoreFor }
 }
 
 /** Ann plays alone, and is connected to the regional server. */
