@@ -47,6 +47,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['tasks', './tasks.ts'],
   ['contention', './contention/main.ts'],
   ['saturation', './saturation/main.ts'],
+  ['cassandra', './cassandra/main.ts'],
   ['soak', './soak/main.ts'],
   ['active-list', './active-list.ts'],
   ['ranking', './ranking/main.ts'],

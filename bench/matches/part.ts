@@ -13,6 +13,8 @@ import {
 } from './servers.ts'
 
 const EMBEDDED: Env = { STORAGE: 'embedded' }
+/** Until Java has compiled Cassandra's code, the throughput is far lower. */
+const CASSANDRA_WARM_UP_ROUNDS = 6
 
 /** Measures matchmaking: first the matching algorithm on generated players, then real servers on both stores. */
 export const matches: Part = async ({ directory, rounds }) => {
@@ -33,7 +35,7 @@ export const matches: Part = async ({ directory, rounds }) => {
   await withCluster(EMBEDDED, async (cluster) => add(await measureStartsWithoutQueues(cluster)))
   await withCluster(EMBEDDED, async (cluster) => {
     const { eu } = await cluster.addMainAndRegion()
-    add(await measureThroughput(cluster, eu, 'the embedded store'))
+    add(await measureThroughput(cluster, eu, 'the embedded store', 1))
     add(await measureLatency(cluster, eu, 'the embedded store'))
   })
 
@@ -43,7 +45,7 @@ export const matches: Part = async ({ directory, rounds }) => {
   await withCluster(cassandra, async (cluster) => add(await measureTwoMatchers(cluster, keyspace)))
   await withCluster(cassandra, async (cluster) => {
     const { main, eu } = await cluster.addMainAndRegion()
-    add(await measureThroughput(cluster, eu, 'Cassandra'))
+    add(await measureThroughput(cluster, eu, 'Cassandra', CASSANDRA_WARM_UP_ROUNDS))
     add(await measureLatency(cluster, eu, 'Cassandra'))
     add(await measureMatcherLoss(cluster, main, eu))
   })

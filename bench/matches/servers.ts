@@ -3,11 +3,11 @@ import type { TestKeyspace } from '../../test/support/cassandra/keyspaces.ts'
 import { DUEL_QUEUES } from '../../test/support/queues.ts'
 import type { ServerProcess } from '../../test/support/server-process.ts'
 import { allMatched, matchErrors, type WaitingPlayer } from '../../test/support/waiting-player.ts'
-import { percentile } from '../statistics.ts'
+import { median, percentile } from '../statistics.ts'
 import { type Cluster, inParallel, sumMetric } from '../../test/support/load/server-cluster.ts'
 import type { Row } from './report.ts'
 
-const WARM_UP_TICKETS = 500
+const THROUGHPUT_ROUNDS = 3
 const THROUGHPUT_TICKETS = 2_000
 const CONTESTED_TICKETS = 1_200
 const PAIRS = 200
@@ -20,6 +20,7 @@ export async function measureThroughput(
   cluster: Cluster,
   server: ServerProcess,
   store: string,
+  warmUpRounds: number,
 ): Promise<Row> {
   async function matchAll(count: number): Promise<number> {
     const players = await cluster.replacePlayers(count, server)
@@ -28,8 +29,11 @@ export async function measureThroughput(
     await allMatched(players)
     return count / secondsUntilMatched(players, startedAtMs, 1)
   }
-  await matchAll(WARM_UP_TICKETS)
-  const ticketsPerSecond = await matchAll(THROUGHPUT_TICKETS)
+  const rates: number[] = []
+  while (rates.length < warmUpRounds + THROUGHPUT_ROUNDS) rates.push(await matchAll(THROUGHPUT_TICKETS))
+  console.error(`  tickets per second in each round: ${rates.map(Math.round).join(', ')}`)
+
+  const ticketsPerSecond = median(rates.slice(warmUpRounds))
   return {
     scenario: `1v1 throughput on ${store}`,
     result: `${ticketsPerSecond.toFixed(0)} tickets per second`,

@@ -8,6 +8,8 @@ import { LOG_ENTRY_BYTES } from './rules.ts'
 const MATCHES_PER_GROUP = 50
 /** The last of these moves stores a match's second chunk. */
 const LOGGED_MOVES = 45
+/** Until the servers and Cassandra have compiled their code, the moves saturate two cores. */
+const WARM_UP = { rounds: 120, intervalMs: 500 }
 
 /** Measures what the players of rules matches cost. */
 export const play: Part = async ({ directory }) => {
@@ -24,6 +26,7 @@ export const play: Part = async ({ directory }) => {
 export async function checkTraffic(directory: string): Promise<Check[]> {
   await using cluster = await startMeteredCluster(directory, MATCHES_PER_GROUP)
   const idle = cluster.perIdlePlayerSecond
+  await cluster.measureMoves(WARM_UP)
   const move = await cluster.measureMoves({ rounds: POLL_CYCLE_SECONDS, intervalMs: 1_000 })
   const statementsPerTimer = await cluster.measureTimers()
   const bytesPerFirstScore = await cluster.measureScores({ rounds: 1, intervalMs: 3_000 })

@@ -3,10 +3,14 @@ import { HAND_SIZE, type Move, type View } from './rules.ts'
 
 const MOVE_TIMEOUT_MS = 60_000
 
+/** After a `disconnect`, the player's session must expire. */
+export type Departure = 'exit' | 'disconnect'
+
 /** One player's connection to a match. */
 export interface Seat {
   readonly send: (move: Move) => unknown
   readonly onView: (listener: (view: Pick<View, 'turn'>) => void) => void
+  readonly leave?: (departure: Departure) => Promise<void>
 }
 
 /** The time from sending a move until each player sees it. */
@@ -49,6 +53,10 @@ export class Table {
       this.#timeUntilSeen(1 - mover),
       this.#seats[mover]?.send({ card: 0, nextTurnMs }),
     ])
+  }
+
+  async leave(departure: Departure): Promise<void> {
+    await Promise.all(this.#seats.map(async (seat) => seat.leave?.(departure)))
   }
 
   async #timeUntilSeen(seat: number): Promise<number> {

@@ -1,14 +1,11 @@
 // Adds playing players to one system until its moves get slow.
 import { formatValue } from '../load/scenario.ts'
 import { openFileLimit } from './linux.ts'
-import { type PacedRound, play, saturate } from './loads.ts'
-import type { SaturationOptions } from './options.ts'
+import { type PacedRound, play } from './loads.ts'
 import { type Machine, RunningSystem } from './running-system.ts'
 import type { System } from './systems/system.ts'
 
 export const MAX_P99_MS = 250
-/** Java's optimizing compiler needs this long. */
-const CASSANDRA_WARM_UP_SECONDS = 120
 /** Before the warm-up, more concurrent joins can make Cassandra time out. */
 const COLD_JOINS = 12
 /** A single miss can be noise. */
@@ -20,23 +17,30 @@ const TARGET_SHARE = 0.95
 /** The files that a process needs apart from those of its players. */
 const RESERVED_FILES = 500
 
+export interface Search {
+  /** The first step. */
+  readonly players: number
+  readonly maxPlayers: number
+  /** The duration of each step. */
+  readonly seconds: number
+  readonly warmUp: (running: RunningSystem) => Promise<unknown>
+  /** The factor between two steps. By default, the server's CPU time decides it. */
+  readonly growth?: number
+}
+
 export interface Step extends PacedRound {
   readonly players: number
 }
 
 export interface Capacity {
   readonly name: string
-  /** The largest step that met the target. */
-  readonly passed: Step | undefined
+  /** The steps that met the target. The last one is the capacity. */
+  readonly passed: readonly Step[]
   /** Undefined if the search reached `--max-players` or the limit on open files. */
   readonly failed: Step | undefined
 }
 
-export async function findCapacity(
-  system: System,
-  machine: Machine,
-  options: SaturationOptions,
-): Promise<Capacity> {
+export async function findCapacity(system: System, machine: Machine, options: Search): Promise<Capacity> {
   const { name, filesPerPlayer } = system
   const maxPlayers = Math.min(
     options.maxPlayers,
@@ -46,22 +50,22 @@ export async function findCapacity(
   console.error(`Searching for the capacity of ${name}`)
   await using running = await RunningSystem.start(system, machine)
   await running.growTo(Math.min(options.players, maxPlayers), COLD_JOINS)
-  await saturate(running, options.usesCassandra ? CASSANDRA_WARM_UP_SECONDS : 2 * options.seconds)
+  await options.warmUp(running)
 
-  let passed: Step | undefined
+  const passed: Step[] = []
   let step = await measureStep(running, options.seconds)
   while (step.p99Ms < MAX_P99_MS) {
-    passed = step
+    passed.push(step)
     if (step.players >= maxPlayers) return { name, passed, failed: undefined }
 
-    await running.growTo(Math.min(nextPlayers(step), maxPlayers))
+    await running.growTo(Math.min(nextPlayers(step, options), maxPlayers))
     step = await measureStep(running, options.seconds)
   }
   return { name, passed, failed: step }
 }
 
-function nextPlayers({ players, shares }: Step): number {
-  const growth = Math.min(MAX_GROWTH, Math.max(MIN_GROWTH, TARGET_SHARE / shares.server))
+function nextPlayers({ players, shares }: Step, search: Search): number {
+  const growth = search.growth ?? Math.min(MAX_GROWTH, Math.max(MIN_GROWTH, TARGET_SHARE / shares.server))
   return 100 * Math.ceil((players * growth) / 100)
 }
 

@@ -43,7 +43,24 @@ export function pin(pid: number, core: number): void {
 
 /** Returns the user and system time of all threads, including those that have exited. */
 export function cpuMicros(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+  return parseCpuMicros(readFileSync(`/proc/${pid}/stat`, 'utf8'))
+}
+
+/** Returns the CPU time of the running threads whose names match. */
+export function threadCpuMicros(pid: number, name: RegExp): number {
+  let micros = 0
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    try {
+      const stat = readFileSync(`/proc/${pid}/task/${thread}/stat`, 'utf8')
+      if (name.test(stat)) micros += parseCpuMicros(stat)
+    } catch {
+      // The thread has just exited.
+    }
+  }
+  return micros
+}
+
+function parseCpuMicros(stat: string): number {
   // The fields follow the program's name, which can contain spaces.
   const fields = stat.slice(stat.lastIndexOf(') ') + 2).split(' ')
   const [userTicks, systemTicks] = fields.slice(11, 13)

@@ -9,7 +9,7 @@ import { type CoreShares, PACER_TICK_MS, type RunningSystem, type Usage } from '
 /** Enough to keep a server busy while it waits for the disk. */
 const MOVES_IN_FLIGHT = 128
 const SETTLE_MS = 700
-const MOVE_INTERVAL_MS = 4_000
+export const MOVE_INTERVAL_MS = 4_000
 
 export interface Round {
   readonly movesPerSecond: number

@@ -1,16 +1,17 @@
 // `npm run bench -- saturation` measures how many moves and players one core handles. See bench/README.md.
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { cpus, tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
+import { cpus } from 'node:os'
 import { join } from 'node:path'
 import { errorMessage } from '../../src/base/errors.ts'
-import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
 import { type Capacity, findCapacity } from './capacity.ts'
 import { compareSystems } from './comparison.ts'
-import { chooseCores, isInMemory, pin } from './linux.ts'
+import { pin } from './linux.ts'
 import { play, saturate } from './loads.ts'
+import { prepareMachine } from './machine.ts'
 import { HELP, parseOptions, type SaturationOptions } from './options.ts'
 import { formatCapacity, formatSteady, formatThroughput } from './report.ts'
+import type { RunningSystem } from './running-system.ts'
 import { limit, workerd } from './systems/bare-socket.ts'
 import { boardgame } from './systems/boardgame.ts'
 import { gamemesh } from './systems/gamemesh.ts'
@@ -22,18 +23,14 @@ const CHECKOUT = join(import.meta.dirname, '../..')
 const PEERS = { limit, 'boardgame.io': boardgame, workerd }
 
 async function run(options: SaturationOptions): Promise<void> {
-  const machine = { cores: chooseCores(), directory: createDirectory() }
-  // Cassandra inherits this core.
+  const machine = prepareMachine()
   pin(process.pid, machine.cores.generator)
-  await using stores = new AsyncDisposableStack()
-  // Servers that shared a keyspace would form one cluster.
-  const newStore = async () => (options.usesCassandra ? stores.use(await startCassandraStore()).env : {})
 
   const systems: System[] = []
   for (const name of options.systems) {
-    if (name === 'gamemesh') systems.push(gamemesh('Gamemesh', CHECKOUT, { storeEnv: await newStore() }))
+    if (name === 'gamemesh') systems.push(gamemesh('Gamemesh', CHECKOUT))
     else if (name === 'gamemesh-log')
-      systems.push(gamemesh('Gamemesh with a log', CHECKOUT, { storeEnv: await newStore(), hasLog: true }))
+      systems.push(gamemesh('Gamemesh with a log', CHECKOUT, { hasLog: true }))
     else systems.push(PEERS[name])
   }
   if (options.baseline !== undefined) systems.unshift(gamemesh('Baseline', options.baseline))
@@ -49,24 +46,10 @@ async function run(options: SaturationOptions): Promise<void> {
 
   if (options.parts.includes('capacity')) {
     const results: Capacity[] = []
-    for (const system of systems) results.push(await findCapacity(system, machine, options))
-    console.log(`\n${formatCapacity(results, options.usesCassandra)}`)
+    const search = { ...options, warmUp: (running: RunningSystem) => saturate(running, 2 * options.seconds) }
+    for (const system of systems) results.push(await findCapacity(system, machine, search))
+    console.log(`\n${formatCapacity(results)}`)
   }
-}
-
-function createDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'gamemesh-saturation-'))
-  // After a signal, the servers are still writing to the directory.
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
-  // By default, these signals would skip the `exit` handler.
-  process.once('SIGINT', () => process.exit(130))
-  process.once('SIGTERM', () => process.exit(143))
-
-  if (isInMemory(directory))
-    console.error(
-      `Warning: ${tmpdir()} is in memory, so syncing costs nothing; set TMPDIR to a folder on disk`,
-    )
-  return directory
 }
 
 /** The peers are not dependencies of this project. */

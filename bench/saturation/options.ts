@@ -16,7 +16,6 @@ export const HELP = `npm run bench -- saturation [options]
 
   --only <parts>       comma-separated parts to run: ${PART_NAMES.join(', ')} (default: all)
   --systems <names>    comma-separated systems: ${SYSTEM_NAMES.join(', ')} (default: all)
-  --cassandra          run Gamemesh on Cassandra, which shares the load generator's core
   --baseline <folder>  also measure another checkout of Gamemesh, and make the ratios relative to it
   --rounds <n>         number of times each system is measured (default: ${DEFAULTS.rounds})
   --seconds <n>        duration of each measurement (default: ${DEFAULTS.seconds})
@@ -28,7 +27,6 @@ export const HELP = `npm run bench -- saturation [options]
 export interface SaturationOptions {
   readonly parts: readonly (typeof PART_NAMES)[number][]
   readonly systems: readonly SystemName[]
-  readonly usesCassandra: boolean
   readonly baseline: string | undefined
   readonly rounds: number
   readonly seconds: number
@@ -42,7 +40,6 @@ export function parseOptions(args: readonly string[]): SaturationOptions | 'help
     options: {
       only: { type: 'string' },
       systems: { type: 'string' },
-      cassandra: { type: 'boolean', default: false },
       baseline: { type: 'string' },
       rounds: { type: 'string', default: DEFAULTS.rounds },
       seconds: { type: 'string', default: DEFAULTS.seconds },
@@ -55,7 +52,6 @@ export function parseOptions(args: readonly string[]): SaturationOptions | 'help
   return {
     parts: parseNames('--only', values.only, PART_NAMES),
     systems: parseNames('--systems', values.systems, SYSTEM_NAMES),
-    usesCassandra: values.cassandra,
     baseline: values.baseline === undefined ? undefined : parseCheckout(values.baseline),
     rounds: parsePositiveInteger('--rounds', values.rounds),
     seconds: parsePositiveInteger('--seconds', values.seconds),

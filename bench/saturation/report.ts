@@ -58,7 +58,7 @@ function formatComparison<Result extends Comparison>(
   return [formatTable(header, rows), ...warnings].join('\n\n')
 }
 
-export function formatCapacity(results: readonly Capacity[], usesCassandra: boolean): string {
+export function formatCapacity(results: readonly Capacity[]): string {
   const header = [
     'System',
     `Playing players with a p99 under ${MAX_P99_MS} ms`,
@@ -67,22 +67,22 @@ export function formatCapacity(results: readonly Capacity[], usesCassandra: bool
     'Generator CPU',
     'Disk writes per second',
     'Too slow at',
-    ...(usesCassandra ? ['Cassandra CPU'] : []),
   ]
-  const rows = results.map(({ name, passed, failed }) => [
-    name,
-    ...(passed
-      ? [
-          (failed ? '' : 'At least ') + formatValue(passed.players, ''),
-          formatValue(passed.p99Ms, ' ms'),
-          formatShare(passed.shares.server),
-          formatShare(passed.shares.generator),
-          formatValue(passed.diskWritesPerMove * passed.movesPerSecond, ''),
-        ]
-      : ['Not found; lower `--players`', '', '', '', '']),
-    failed ? formatValue(failed.players, '') : '',
-    ...(usesCassandra ? [passed ? formatShare(passed.shares.store) : ''] : []),
-  ])
+  const rows = results.map(({ name, passed, failed }) => {
+    const last = passed.at(-1)
+    const figures = last && [
+      (failed ? '' : 'At least ') + formatValue(last.players, ''),
+      formatValue(last.p99Ms, ' ms'),
+      formatShare(last.shares.server),
+      formatShare(last.shares.generator),
+      formatValue(last.diskWritesPerMove * last.movesPerSecond, ''),
+    ]
+    return [
+      name,
+      ...(figures ?? ['Not found; lower `--players`', '', '', '', '']),
+      failed ? formatValue(failed.players, '') : '',
+    ]
+  })
   const warnings = results.flatMap(({ name, failed }) => findWarnings(name, failed ? [failed] : []))
   return [formatTable(header, rows), ...warnings].join('\n\n')
 }
@@ -97,8 +97,7 @@ function findWarnings(name: string, measurements: readonly { readonly shares: Co
     warnings.push(
       `the load generator used up to ${formatShare(generator)} of its core, and may be the bottleneck`,
     )
-  if (others > MAX_OTHERS_SHARE)
-    warnings.push(`other programs used up to ${formatShare(others)} of the server's core`)
+  if (others > MAX_OTHERS_SHARE) warnings.push(`other programs used up to ${formatShare(others)} of a core`)
   return warnings.map((warning) => `Warning: ${name}: ${warning}.`)
 }
 
@@ -114,7 +113,7 @@ function formatShare(share: number): string {
   return `${Math.round(share * 100)}%`
 }
 
-function formatTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
+export function formatTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const formatRow = (cells: readonly string[]) => `| ${cells.join(' | ')} |`
   return [formatRow(header), `|${'---|'.repeat(header.length)}`, ...rows.map(formatRow)].join('\n')
 }

@@ -24,6 +24,8 @@ export interface Machine {
   /** A temporary directory, in which the peers are installed. */
   readonly directory: string
   readonly cores: Cores
+  /** Returns the CPU time of a store that has its own process. */
+  readonly storeMicros?: () => number
 }
 
 /** What was used during a measurement. */
@@ -40,10 +42,9 @@ export interface Usage {
 export interface CoreShares {
   readonly server: number
   readonly generator: number
-  /** Other programs on the server's core. */
-  readonly others: number
-  /** Other programs on the generator's core, such as Cassandra. */
   readonly store: number
+  /** Other programs on the server's core or the generator's. */
+  readonly others: number
 }
 
 /** A system's running server, and its players. */
@@ -51,25 +52,25 @@ export class RunningSystem implements AsyncDisposable {
   readonly system: System
   readonly tables: Table[] = []
   readonly #server: ServerProcess
-  readonly #cores: Cores
+  readonly #machine: Machine
   readonly #wire: Wire
 
-  private constructor(system: System, server: ServerProcess, cores: Cores) {
+  private constructor(system: System, server: ServerProcess, machine: Machine) {
     this.system = system
     this.#server = server
-    this.#cores = cores
+    this.#machine = machine
     this.#wire = new Wire(server.port)
   }
 
-  static async start(system: System, { directory, cores }: Machine): Promise<RunningSystem> {
-    const folder = mkdtempSync(join(directory, 'server-'))
+  static async start(system: System, machine: Machine): Promise<RunningSystem> {
+    const folder = mkdtempSync(join(machine.directory, 'server-'))
     const PORT = String(await freePorts(1))
     const server = new ServerProcess({
       name: 'server',
       folder,
       args: [...USAGE_FLAGS, ...SERVER_V8_FLAGS, ...system.args],
       env: { NODE_ENV: 'production', HOST: '127.0.0.1', PORT, PLAYER_KEY, ...system.env?.(folder) },
-      under: onCore(cores.server),
+      under: onCore(machine.cores.server),
     })
 
     // boardgame.io responds with 404, and Gamemesh with 503 until it is ready.
@@ -77,7 +78,7 @@ export class RunningSystem implements AsyncDisposable {
       `${system.name} is ready`,
       async () => !server.isRunning || (await fetch(`${server.url}/ready`)).status < 500,
     )
-    const running = new RunningSystem(system, server, cores)
+    const running = new RunningSystem(system, server, machine)
     running.#checkAlive()
     return running
   }
@@ -93,7 +94,7 @@ export class RunningSystem implements AsyncDisposable {
   /** Starts matches until the server has this many players. */
   async growTo(players: number, concurrency = CONCURRENT_JOINS): Promise<void> {
     const missing = Array.from({ length: Math.ceil((players - this.players) / 2) })
-    await inParallel(missing, async () => this.tables.push(await this.#openTable()), concurrency)
+    await inParallel(missing, async () => this.tables.push(await this.openTable()), concurrency)
   }
 
   startPings(): Disposable {
@@ -104,30 +105,34 @@ export class RunningSystem implements AsyncDisposable {
 
   async measureUsage(seconds: number): Promise<Usage> {
     const startMs = performance.now()
-    const serverBefore = cpuMicros(this.#pid)
-    const generatorBefore = cpuMicros(process.pid)
-    const busyBefore = busyMicros(this.#cores.server)
-    const generatorBusyBefore = busyMicros(this.#cores.generator)
+    const before = this.#cpuMicros()
     const diskWritesBefore = diskWrites()
     const { bytesReceived } = this.#wire
 
     await sleep(seconds * 1_000)
 
     const elapsedMicros = (performance.now() - startMs) * 1_000
-    const serverMicros = cpuMicros(this.#pid) - serverBefore
-    const generatorMicros = cpuMicros(process.pid) - generatorBefore
+    const after = this.#cpuMicros()
+    const share = (program: keyof CoreShares) => (after[program] - before[program]) / elapsedMicros
     return {
       seconds: elapsedMicros / 1_000_000,
-      serverMicros,
+      serverMicros: after.server - before.server,
       bytesSent: this.#wire.bytesReceived - bytesReceived,
       diskWrites: diskWrites() - diskWritesBefore,
       shares: {
-        server: serverMicros / elapsedMicros,
-        generator: generatorMicros / elapsedMicros,
-        store: (busyMicros(this.#cores.generator) - generatorBusyBefore - generatorMicros) / elapsedMicros,
-        others: (busyMicros(this.#cores.server) - busyBefore - serverMicros) / elapsedMicros,
+        server: share('server'),
+        generator: share('generator'),
+        store: share('store'),
+        others: Math.max(0, share('others')),
       },
     }
+  }
+
+  #cpuMicros(): Record<keyof CoreShares, number> {
+    const { cores, storeMicros } = this.#machine
+    const [server, generator, store] = [cpuMicros(this.#pid), cpuMicros(process.pid), storeMicros?.() ?? 0]
+    const busy = busyMicros(cores.server) + busyMicros(cores.generator)
+    return { server, generator, store, others: busy - server - generator - store }
   }
 
   /** Returns undefined if the server does not run on Node. */
@@ -155,7 +160,8 @@ export class RunningSystem implements AsyncDisposable {
     if (!this.#server.isRunning) throw new Error(`${this.system.name} exited:\n${this.#server.logTail()}`)
   }
 
-  async #openTable(): Promise<Table> {
+  /** Starts a match, without adding it to `tables`. */
+  async openTable(): Promise<Table> {
     // The rules give the first turn to the lower user ID.
     const userIds = [randomUUID(), randomUUID()].sort()
     const timeout = Promise.withResolvers<never>()

@@ -1,11 +1,14 @@
 // Minimal HTTP and WebSocket clients. A complete client needs more CPU time per message than the fastest server does, so it
 // would saturate first. All data is handled as Latin-1 strings, in which a character is a byte.
 import { connect, type Socket } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 const HOST = '127.0.0.1'
 /** Finding a free port gets slow when one address has many connections. */
 const LOCAL_ADDRESSES = 50
 const END_OF_HEADERS = '\r\n\r\n'
+const CALL_ATTEMPTS = 5
+const RETRY_MS = 500
 
 const OPCODE = { text: 1, ping: 9, pong: 10 }
 const FINAL_FRAME = 0x80
@@ -101,7 +104,12 @@ export class RawHttpClient {
 
   /** Returns the parsed body, and throws unless the request succeeds. */
   async call<Body>(method: string, path: string, body: object): Promise<Body> {
-    const response = await this.request(method, path, body)
+    let response = await this.request(method, path, body)
+    for (let attempt = 1; response.status === 503 && attempt < CALL_ATTEMPTS; attempt++) {
+      this.#wire.countError('a request was retried after status 503')
+      await sleep(attempt * RETRY_MS * (1 + Math.random()))
+      response = await this.request(method, path, body)
+    }
     if (!isSuccess(response)) throw new Error(`${method} ${path} failed: ${response.status} ${response.body}`)
     return JSON.parse(response.body)
   }
@@ -145,13 +153,15 @@ export class RawWebSocket {
   readonly #socket: Socket
   readonly #handshake = Promise.withResolvers<void>()
   #isOpen = false
+  #isCloseExpected = false
   #input = ''
   #silentTicks = 0
 
   constructor(wire: Wire, path: string) {
     this.#socket = wire.connect((data) => this.#read(data))
     this.#socket.on('close', () => {
-      wire.countError('a WebSocket closed')
+      wire.webSockets.splice(wire.webSockets.indexOf(this), 1)
+      if (!this.#isCloseExpected) wire.countError('a WebSocket closed')
       this.#handshake.reject(new Error(`the WebSocket handshake failed: ${this.#input}`))
     })
     wire.webSockets.push(this)
@@ -179,6 +189,11 @@ export class RawWebSocket {
         ? String.fromCharCode(FINAL_FRAME | opcode, MASKED | length)
         : String.fromCharCode(FINAL_FRAME | opcode, MASKED | LONG_LENGTH, length >> 8, length & 0xff)
     this.#socket.write(header + ZERO_MASK + payload, 'latin1')
+  }
+
+  close(): void {
+    this.#isCloseExpected = true
+    this.#socket.destroy()
   }
 
   /** Keeps all sockets from sending their first ping on the same tick. */

@@ -11,7 +11,10 @@ interface Match {
   readonly sockets: Map<string, WebSocket>
 }
 
-const database = openDatabase()
+const { CASSANDRA_HOSTS } = process.env
+const database = CASSANDRA_HOSTS
+  ? await (await import('./cassandra.ts')).connect(CASSANDRA_HOSTS)
+  : openDatabase()
 const matches = new Map<string, Match>()
 const webSockets = new WebSocketServer({ noServer: true })
 
@@ -28,7 +31,7 @@ function seat(socket: WebSocket, { matchId, userId }: Join): void {
 
   socket.on('message', (data: Buffer) => {
     const { move } = JSON.parse(data.toString())
-    if (move) void play(move)
+    if (move) play(move).catch(console.error)
     else socket.send('{"type":"pong"}')
   })
 }

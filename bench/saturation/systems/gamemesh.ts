@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { writeQueueFile } from '../../../test/support/queues.ts'
 import type { Env } from '../../../test/support/server-process.ts'
 import type { Move } from '../../play/rules.ts'
-import type { Seat } from '../../play/table.ts'
+import type { Departure, Seat } from '../../play/table.ts'
 import { CLI_ENTRY } from '../options.ts'
 import { isSuccess, numberAfter, RawHttpClient, RawWebSocket, type Wire } from '../wire.ts'
 import { playerToken, readTurn, type System } from './system.ts'
@@ -72,6 +72,7 @@ class Player implements Seat {
   #socket: RawWebSocket | undefined
   /** The last move on the socket. */
   #moveMessage = ''
+  #sessionId = ''
   #matchId = ''
   #stateVersion = 0
   #onView: Parameters<Seat['onView']>[0] | undefined
@@ -90,6 +91,7 @@ class Player implements Seat {
     const session = await this.#http.call<{ session_id: string }>('POST', '/game/start', {
       user_id: this.#userId,
     })
+    this.#sessionId = session.session_id
     const socket = new RawWebSocket(this.#wire, `/game/sessions/${session.session_id}/live`)
     await socket.opened
 
@@ -107,6 +109,12 @@ class Player implements Seat {
     this.#socket = socket
     if (this.#transport === 'socket') this.#http.close()
     return this
+  }
+
+  async leave(departure: Departure): Promise<void> {
+    this.#socket?.close()
+    if (departure === 'exit') await this.#http.call('POST', '/game/exit', { session_id: this.#sessionId })
+    this.#http.close()
   }
 
   onView(listener: Parameters<Seat['onView']>[0]): void {

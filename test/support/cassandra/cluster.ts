@@ -17,6 +17,8 @@ export interface CassandraCluster {
 export interface ClusterNode {
   /** `host:port`. */
   readonly host: string
+  /** Undefined for a node in Docker. */
+  readonly pid?: number | undefined
   /** Kills the node immediately, like a power failure. Acknowledged writes stay on disk. */
   kill(): Promise<void>
   /** Restarts a killed node with its data. `settings` override `cassandra.yaml` until the next restart. */

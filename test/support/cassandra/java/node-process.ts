@@ -35,6 +35,10 @@ export class NodeProcess implements ClusterNode {
     return `${host}:${port}`
   }
 
+  get pid(): number | undefined {
+    return this.#child?.pid
+  }
+
   async start(settings?: Readonly<Record<string, string>>): Promise<void> {
     await this.spawn(settings && settingsAsJvmFlags(settings))
     await this.ready()
