@@ -31,7 +31,7 @@ const countNodes = (count: number) => (count === 1 ? '1 node' : `${count} nodes`
  */
 export function checkReplication(cluster: ClusterDescription): Finding[] {
   const layout = layoutOf(cluster)
-  return [describeSurvival(layout), ...findMismatches(layout)]
+  return [describeSurvival(layout), ...findMismatches(layout), ...checkLocalQuorum(layout)]
 }
 
 /** Returns whether a single site has enough replicas to acknowledge a write. */
@@ -144,6 +144,19 @@ function describeLosses(survivesNode: boolean, sites: readonly string[], fatalSi
       : 'survives the loss of any one site, but losing one node can stop the servers at its site'
   if (survivesNode) return `survives the loss of any one node, but not the loss of ${fatal}`
   return `survives neither the loss of one node nor the loss of ${fatal}`
+}
+
+/** One site with a single replica is not reported, because it can be a witness, which runs no servers. */
+function checkLocalQuorum({ groups, options }: Layout): Finding[] {
+  const sites = groups.flatMap(({ site, factor }) => (site && factor === 1 ? [site] : []))
+  if (!usesLocalQuorum(options) || sites.length < 2) return []
+  return [
+    {
+      severity: 'warn',
+      message: `${joinNames(sites)} have one replica each, so LOCAL_QUORUM depends on a single node and acknowledges some writes that are on only one disk`,
+      remedy: `set CASSANDRA_CONSISTENCY=QUORUM on every server, or keep three replicas at each site; ${GUIDE}`,
+    },
+  ]
 }
 
 function findMismatches({ groups, nodesBySite, sites }: Layout): Finding[] {

@@ -19,22 +19,11 @@ const THREE_SITES = { eu: 3, us: 3, asia: 3 }
 describe.each(['QUORUM', 'LOCAL_QUORUM'] as const)('[SITE-21] at %s', (consistency) => {
   it.each([
     ['eu=3,us=3,asia=3', THREE_SITES, ANY_LOSS],
-    ['eu=1,us=1,asia=1', { eu: 1, us: 1, asia: 1 }, ANY_LOSS],
     ['eu=3,us=3,witness=1', { eu: 3, us: 3, witness: 1 }, ANY_LOSS],
     [
       'eu=3,us=3',
       { eu: 3, us: 3 },
       'error: survives the loss of any one node, but not the loss of site eu or us',
-    ],
-    [
-      'eu=1,us=1',
-      { eu: 1, us: 1 },
-      'error: survives neither the loss of one node nor the loss of site eu or us',
-    ],
-    [
-      'eu=3,us=1,asia=1',
-      { eu: 3, us: 1, asia: 1 },
-      'error: survives the loss of any one node, but not the loss of site eu',
     ],
     ['eu=3', { eu: 5 }, 'ok: survives the loss of any one node, but not the loss of its only site'],
     [3, { eu: 3 }, 'ok: survives the loss of any one node, but not the loss of its only site'],
@@ -43,6 +32,37 @@ describe.each(['QUORUM', 'LOCAL_QUORUM'] as const)('[SITE-21] at %s', (consisten
     [1, { eu: 1 }, 'note: does not survive the loss of its only node, which is expected on a single machine'],
   ])('replication %s on %j', (factors, counts, expected) => {
     expect(check(factors, counts, { consistency })).toEqual([expected])
+  })
+})
+
+describe('[SITE-21] several sites with one replica each', () => {
+  it.each([
+    ['eu=1,us=1,asia=1', { eu: 1, us: 1, asia: 1 }, ANY_LOSS, 'asia, eu, and us'],
+    [
+      'eu=1,us=1',
+      { eu: 1, us: 1 },
+      'error: survives neither the loss of one node nor the loss of site eu or us',
+      'eu and us',
+    ],
+    [
+      'eu=3,us=1,asia=1',
+      { eu: 3, us: 1, asia: 1 },
+      'error: survives the loss of any one node, but not the loss of site eu',
+      'asia and us',
+    ],
+  ])('%s causes a warning at LOCAL_QUORUM, but not at QUORUM', (factors, counts, summary, sites) => {
+    expect(check(factors, counts, { consistency: 'QUORUM' })).toEqual([summary])
+    for (const consistency of ['LOCAL_QUORUM', 'ONE'] as const)
+      expect(check(factors, counts, { consistency })).toEqual([
+        summary,
+        expect.stringContaining(`warn: ${sites} have one replica each, so LOCAL_QUORUM`),
+      ])
+  })
+
+  it('is not reported for a single site', () => {
+    expect(check('eu=1', { eu: 1 }, { consistency: 'LOCAL_QUORUM' })).toEqual([
+      expect.stringMatching(/^note:/),
+    ])
   })
 })
 
