@@ -7,6 +7,7 @@ import { erasureTests } from './erasure.ts'
 import { evacuationTests } from './evacuation.ts'
 import { keepAliveTests } from './keep-alives.ts'
 import { migrationTests } from './migration.ts'
+import { oneReplicaTests } from './one-replica.ts'
 
 useRig()
 
@@ -14,6 +15,7 @@ describe('three distant sites', () => {
   useRealisticDelays()
   describe('an erasure', erasureTests)
   describe('with a short session TTL', keepAliveTests)
+  describe('one replica per site at QUORUM', oneReplicaTests)
   describe('under load', () => {
     siteLossTests({
       'us is frozen': { fault: 'freeze', lost: 'us', nearest: 'eu' },
