@@ -43,7 +43,10 @@ export const sites: Part = async ({ rounds }) => {
     rig.network.roundTrips = uniformRoundTrips(ROUND_TRIP_MS)
     const fresh = await measure(rig, (client) => client.playNewSessions(rounds))
     const aged = await measure(rig, (client) => client.playOldSession(rounds, TTL_SECONDS * 1_000))
-    return createReport({ fresh, aged, realistic })
+
+    console.log('Measuring at QUORUM.')
+    const quorum = await measureAtQuorum(rig, rounds)
+    return createReport({ fresh, aged, realistic, quorum })
   } finally {
     await rig.stop()
   }
@@ -65,6 +68,14 @@ export async function measureRoundTrips(rig: Rig): Promise<Readonly<Record<strin
       return [operation, Math.max(...fastestMs) / ROUND_TRIP_MS]
     }),
   )
+}
+
+async function measureAtQuorum(rig: Rig, rounds: number): Promise<Sample[]> {
+  rig.network.roundTrips = uniformRoundTrips(0)
+  await startSiteServers(rig, { CASSANDRA_CONSISTENCY: 'QUORUM', SESSION_TTL_SECONDS: String(TTL_SECONDS) })
+  await measure(rig, (client) => client.warmUp(rounds))
+  rig.network.roundTrips = uniformRoundTrips(ROUND_TRIP_MS)
+  return measure(rig, (client) => client.playNewSessions(rounds))
 }
 
 async function measure(rig: Rig, play: (client: Client) => Promise<void>): Promise<Sample[]> {

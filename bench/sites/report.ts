@@ -30,9 +30,11 @@ export interface Samples {
   readonly aged: readonly Sample[]
   /** New users with new sessions, with realistic delays. */
   readonly realistic: readonly Sample[]
+  /** Like `fresh`, but at QUORUM instead of LOCAL_QUORUM. The targets do not apply. */
+  readonly quorum: readonly Sample[]
 }
 
-export function createReport({ fresh, aged, realistic }: Samples): PartResult {
+export function createReport({ fresh, aged, realistic, quorum }: Samples): PartResult {
   const counts = OPERATIONS.map((operation) => {
     const [freshCount, agedCount] = [roundTrips(fresh, operation), roundTrips(aged, operation)]
     // The target applies to both kinds of session.
@@ -48,8 +50,8 @@ export function createReport({ fresh, aged, realistic }: Samples): PartResult {
   }))
   return {
     markdown: [
-      `| Round trips of ${ROUND_TRIP_MS} ms | New session | Session older than the TTL | Target | Result |`,
-      '|---|---|---|---|---|',
+      `| Round trips of ${ROUND_TRIP_MS} ms | New session | Session older than the TTL | Target | Result | New session at QUORUM |`,
+      '|---|---|---|---|---|---|',
       ...counts.map(({ operation, freshCount, agedCount, passed }) =>
         row([
           operation,
@@ -57,6 +59,7 @@ export function createReport({ fresh, aged, realistic }: Samples): PartResult {
           agedCount.toFixed(2),
           TARGETS[operation],
           passed ? 'met' : 'missed',
+          roundTrips(quorum, operation).toFixed(2),
         ]),
       ),
       '',
@@ -68,6 +71,9 @@ export function createReport({ fresh, aged, realistic }: Samples): PartResult {
       round_trip_ms: ROUND_TRIP_MS,
       new_sessions: Object.fromEntries(counts.map(({ operation, freshCount }) => [operation, freshCount])),
       old_sessions: Object.fromEntries(counts.map(({ operation, agedCount }) => [operation, agedCount])),
+      at_quorum: Object.fromEntries(
+        OPERATIONS.map((operation) => [operation, roundTrips(quorum, operation)]),
+      ),
       latency_ms: Object.fromEntries(
         latencies.map(({ operation, bySite }) => [operation, Object.fromEntries(bySite)]),
       ),

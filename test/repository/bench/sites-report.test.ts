@@ -10,14 +10,14 @@ function samples(times: Partial<Record<Sample['operation'], number>>): Sample[] 
 describe('the report of the sites benchmark', () => {
   it('[BEN-4] divides the median of each operation by the round-trip time', () => {
     const fresh = [...samples(ON_TARGET), ...samples(ON_TARGET), ...samples({ start: 5_000 })]
-    expect(createReport({ fresh, aged: samples(ON_TARGET), realistic: [] })).toMatchObject({
+    expect(createReport({ fresh, aged: samples(ON_TARGET), realistic: [], quorum: [] })).toMatchObject({
       topLevelJson: { round_trips: { start: 2.5, exit: 2, resume: 1.5, lookup: 1, heartbeat: 1, score: 1 } },
       meetsTargets: true,
     })
   })
 
   it.each(['fresh', 'aged'])('[BEN-4] fails if only the %s sessions miss a target', (kind) => {
-    const onTarget = { fresh: samples(ON_TARGET), aged: samples(ON_TARGET), realistic: [] }
+    const onTarget = { fresh: samples(ON_TARGET), aged: samples(ON_TARGET), realistic: [], quorum: [] }
     expect(createReport({ ...onTarget, [kind]: samples({ ...ON_TARGET, lookup: 640 }) })).toMatchObject({
       topLevelJson: { round_trips: { lookup: 2 } },
       meetsTargets: false,
