@@ -1,6 +1,7 @@
 import { BoundedMap } from '../../../../base/bounded-map.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { expireIfDue, type TrackedSession } from '../../../sessions/decide.ts'
+import type { ListPosition } from '../../../sessions/ports.ts'
 import type { Session, SessionSettings } from '../../../sessions/session.ts'
 import { mapConcurrently, type Call } from '../connection/call.ts'
 import type { AuthorityRow, PlainWrite, TablePort } from './table-port.ts'
@@ -79,17 +80,28 @@ export class KeepAlives {
     const ids = sessions
       .filter((session) => this.#needsKeepAlive(session, atMs))
       .map((session) => session.sessionId)
-    if (ids.length === 0) return sessions.map((session) => ({ session }))
+    const seenAtMs = await this.#readAll(ids, call)
+    return sessions.map((session) => {
+      const lastSeenMs = seenAtMs.get(session.sessionId)
+      return lastSeenMs === undefined ? { session } : { session, lastSeenMs }
+    })
+  }
+
+  /** Returns the entries whose sessions have had no keep-alive within one TTL before `atMs`. */
+  async overdue<T extends ListPosition>(entries: readonly T[], atMs: number, call: Call): Promise<T[]> {
+    const ids = entries.map(({ sessionId }) => sessionId)
+    const seenAtMs = await this.#readAll(ids, call)
+    return entries.filter(({ sessionId }) => (seenAtMs.get(sessionId) ?? 0) + this.#settings.ttlMs <= atMs)
+  }
+
+  async #readAll(ids: readonly string[], call: Call): Promise<Map<string, number>> {
     const chunks = Array.from({ length: Math.ceil(ids.length / KEYS_PER_READ) }, (_, chunk) =>
       ids.slice(chunk * KEYS_PER_READ, (chunk + 1) * KEYS_PER_READ),
     )
-    const read = await mapConcurrently(chunks, READ_CONCURRENCY, (chunk) =>
+    const pages = await mapConcurrently(chunks, READ_CONCURRENCY, (chunk) =>
       call.read(() => this.#tables.readKeepAlives(chunk, 'quorum')),
     )
-    return sessions.map((session) => {
-      const lastSeenMs = read.find((page) => page.has(session.sessionId))?.get(session.sessionId)
-      return lastSeenMs === undefined ? { session } : { session, lastSeenMs }
-    })
+    return new Map(pages.flatMap((page) => [...page]))
   }
 
   #needsKeepAlive(session: Session, atMs: number): boolean {
