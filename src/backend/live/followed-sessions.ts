@@ -4,15 +4,12 @@ import { runGuarded, type Deadline, withDeadline } from '../../base/runtime-port
 import { exitSession } from '../sessions/decide.ts'
 import type { KnownRegions, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
+import { keepAliveLeadMs, MAX_KEEP_ALIVE_AGE_MS, pollIntervalMs } from '../sessions/socket-keep-alive.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
 import { Failover, type FailoverDeps } from './failover.ts'
 import type { Feed } from './feed.ts'
 import { CLOSE, sessionMessage } from './protocol.ts'
 
-/** Sessions are polled at least this often, and more often if their TTL is short. */
-const MAX_POLL_INTERVAL_MS = 30_000
-/** Each poll also extends the session's TTL. With three polls per TTL, the session survives one failed poll. */
-const POLLS_PER_TTL = 3
 /**
  * Other servers send change events only after they learn that this server has feeds, which takes up to this long. A feed
  * that opens before then is polled a second time after this delay, and so is a feed whose first poll failed.
@@ -52,7 +49,6 @@ interface FollowedSession {
 export class FollowedSessions {
   readonly #deps: FollowedSessionsDeps
   readonly #sessionsById = new Map<string, FollowedSession>()
-  readonly #pollIntervalMs: number
   readonly #failover: Failover
   /** The time from which other servers send their change events to this server. */
   #notifiedFromMs = 0
@@ -60,8 +56,6 @@ export class FollowedSessions {
   constructor(deps: FollowedSessionsDeps) {
     this.#deps = deps
     this.#failover = new Failover(deps, (session) => this.update(session))
-    const ttlIntervalMs = deps.ttlMs === 0 ? Infinity : deps.ttlMs / POLLS_PER_TTL
-    this.#pollIntervalMs = Math.min(MAX_POLL_INTERVAL_MS, ttlIntervalMs)
   }
 
   /** Returns the feed's session, or undefined if the session has ended. */
@@ -194,27 +188,35 @@ export class FollowedSessions {
   }
 
   async #keepAlive(followedSession: FollowedSession): Promise<void> {
-    const { store, runtime } = this.#deps
+    const { store, ttlMs, runtime } = this.#deps
     const { session, nextPollAtMs } = followedSession
     const nowMs = runtime.monotonicNowMs()
-    const intervalMs = this.#pollIntervalMs
+    const intervalMs = pollIntervalMs(ttlMs)
+    const retryMs = Math.min(intervalMs, MAX_KEEP_ALIVE_AGE_MS)
     if (nextPollAtMs === undefined)
       followedSession.nextPollAtMs = nowMs + Math.min(SECOND_POLL_MS, intervalMs)
     // Reschedule only after a periodic poll, so that change events cannot postpone the next periodic poll.
     else if (nextPollAtMs <= nowMs) followedSession.nextPollAtMs = nowMs + intervalMs
-    const jitteredAtMs = () => nowMs + between(runtime.random('session-polls'), intervalMs / 2, intervalMs)
+    const jitteredAtMs = (ms: number) => nowMs + between(runtime.random('session-polls'), ms / 2, ms)
     const result = await this.#withTimeout((deadline) =>
-      store.keepAlive(session.sessionId, runtime.wallNowMs(), deadline, undefined, session),
+      store.keepAlive(
+        session.sessionId,
+        runtime.wallNowMs(),
+        deadline,
+        undefined,
+        session,
+        keepAliveLeadMs(ttlMs),
+      ),
     ).catch((error: unknown) => {
       // A shed keep-alive never reached the store, so it is still due.
       if (error instanceof OverloadedError) followedSession.nextPollAtMs = nextPollAtMs
       // Retry a little early, so that a keep-alive arrives before expiry resumes after an outage of the store.
-      else followedSession.nextPollAtMs = Math.min(followedSession.nextPollAtMs ?? 0, jitteredAtMs())
+      else followedSession.nextPollAtMs = Math.min(followedSession.nextPollAtMs ?? 0, jitteredAtMs(retryMs))
       throw error
     })
     // The jitter spreads out the later polls of players who arrive together, as they do after a failover.
     if (nextPollAtMs === undefined && nowMs >= this.#notifiedFromMs)
-      followedSession.nextPollAtMs = jitteredAtMs()
+      followedSession.nextPollAtMs = jitteredAtMs(intervalMs)
     this.update(result?.session ?? this.#asDeleted(followedSession))
   }
 

@@ -41,7 +41,7 @@ export interface StartCommand extends StartRequest {
   readonly nowMs: number
 }
 
-/** A session and the time of its last keep-alive, if any. */
+/** A session and the time of its last keep-alive, if any. A socket's keep-alive can be dated in the future. */
 export interface TrackedSession<S extends Session = Session> {
   readonly session: S
   readonly lastSeenMs?: number
@@ -148,7 +148,7 @@ type KeepAliveDecision =
 
 export function decideKeepAlive(
   tracked: TrackedSession,
-  nowMs: number,
+  seenAtMs: number,
   expiryNowMs: number,
   settings: SessionSettings,
 ): KeepAliveDecision {
@@ -156,7 +156,7 @@ export function decideKeepAlive(
   const expiredSession = expireIfDue(tracked, expiryNowMs, settings)
   if (expiredSession) return { kind: 'expire', session: expiredSession }
   const { session, lastSeenMs = session.startedAtMs } = tracked
-  return { kind: 'alive', session, lastSeenMs: Math.max(lastSeenMs, nowMs) }
+  return { kind: 'alive', session, lastSeenMs: Math.max(lastSeenMs, seenAtMs) }
 }
 
 export interface RelocationCommand {

@@ -108,13 +108,14 @@ export interface SessionStore {
   start(command: StartCommand, deadline: Deadline): Promise<StartResult>
   /** Ends a session with `decideExit`. Returns undefined if the session does not exist. */
   exit(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<ExitResult | undefined>
-  /** Extends a session with `decideKeepAlive`. Returns undefined if the session does not exist. */
+  /** Extends a session with a keep-alive dated `leadMs` after `nowMs`. Returns undefined if the session does not exist. */
   keepAlive(
     sessionId: string,
     nowMs: number,
     deadline: Deadline,
     owner?: string,
     known?: Session,
+    leadMs?: number,
   ): Promise<KeepAliveResult | undefined>
   /** Relocates a session to another region with `decideRelocation`. Returns undefined if the session does not exist. */
   relocate(

@@ -144,10 +144,10 @@ function limitSessionStore(
     },
     exit: (sessionId, nowMs, deadline, owner) =>
       runInTurn('exit', owner ?? sessionId, deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
-    keepAlive: (sessionId, nowMs, deadline, owner, known) =>
+    keepAlive: (sessionId, nowMs, deadline, owner, known, leadMs) =>
       // The store compares this time with the session's expiry to detect a race, so the time must be current.
       run('keep_alive', 'high', deadline, (waitedMs) =>
-        store.keepAlive(sessionId, nowMs + Math.floor(waitedMs), deadline, owner, known),
+        store.keepAlive(sessionId, nowMs + Math.floor(waitedMs), deadline, owner, known, leadMs),
       ),
     relocate: (sessionId, command, deadline, known) =>
       run('relocate', 'high', deadline, () => store.relocate(sessionId, command, deadline, known)),

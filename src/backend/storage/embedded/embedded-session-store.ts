@@ -196,12 +196,14 @@ class EmbeddedSessionStore implements OpenedStore {
     nowMs: number,
     deadline: Deadline,
     owner?: string,
+    _known?: Session,
+    leadMs = 0,
   ): Promise<KeepAliveResult | undefined> {
     const decide = (): SessionDecision<KeepAliveResult | undefined> => {
       this.#ensureSameSettings()
       const tracked = ownedBy(owner, this.#tables.find(sessionId))
       if (!tracked) return { value: undefined }
-      const decision = decideKeepAlive(tracked, nowMs, this.#expiryNowMs(nowMs), this.#settings)
+      const decision = decideKeepAlive(tracked, nowMs + leadMs, this.#expiryNowMs(nowMs), this.#settings)
       const { kind, session } = decision
       if (kind === 'expire') return this.#expiryDecision({ session }, session)
       const expiryMs = kind === 'alive' ? expiresAtMs(decision, this.#settings) : undefined

@@ -109,7 +109,7 @@ export class SessionRepository implements SessionStore {
     this.#authority = new UserAuthority(tables, this.#keepAlives, sessionSettings, runtime)
     this.#active = new ActiveList(tables, runtime, log)
     this.#derived = new DerivedRows(tables, this.#active, runtime, log)
-    this.#deleter = new SessionDeleter(tables, runtime)
+    this.#deleter = new SessionDeleter(tables, sessionSettings, runtime)
     const shared = {
       tables,
       sessionSettings,
@@ -182,6 +182,7 @@ export class SessionRepository implements SessionStore {
     deadline: Deadline,
     owner?: string,
     known?: Session,
+    leadMs = 0,
   ): Promise<KeepAliveResult | undefined> {
     return this.#runCall('keeping the session alive', deadline, async (call) => {
       this.#settingsWatcher?.throwIfChanged()
@@ -198,7 +199,7 @@ export class SessionRepository implements SessionStore {
       const end = (tracked: TrackedSession) => expireIfDue(tracked, expiryNowMs, this.#settings)
       const resolved = await this.#resolver.resolve(row, checkExpiryAtMs, end, call)
       if (!resolved) return undefined
-      const decision = decideKeepAlive(resolved.tracked, nowMs, expiryNowMs, this.#settings)
+      const decision = decideKeepAlive(resolved.tracked, nowMs + leadMs, expiryNowMs, this.#settings)
       const expiryMs = decision.kind === 'alive' ? expiresAtMs(decision, this.#settings) : undefined
       if (decision.kind !== 'alive' || expiryMs === undefined) {
         const mayBeStale = this.#tables.usesLocalQuorum && !resolved.didChange
