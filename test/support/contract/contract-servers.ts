@@ -55,6 +55,8 @@ export class Server {
     this.#call((deadline) => this.store.exit(id, nowMs, deadline, owner))
   keepAlive = (id: string, nowMs: number, owner?: string) =>
     this.#call((deadline) => this.store.keepAlive(id, nowMs, deadline, owner))
+  keepAliveAhead = (id: string, nowMs: number, leadMs: number) =>
+    this.#call((deadline) => this.store.keepAlive(id, nowMs, deadline, undefined, undefined, leadMs))
   relocate = (id: string, to: string, overrides: Partial<RelocationCommand> = {}) =>
     this.#call((deadline) => this.store.relocate(id, { to, nowMs: this.#nowMs(), ...overrides }, deadline))
   listRelocations = (id: string) => this.#call((deadline) => this.store.listRelocations(id, deadline))

@@ -150,6 +150,17 @@ function keepAliveRules(servers: () => Servers): void {
     })
   })
 
+  it('[SES-35] a keep-alive that is dated ahead counts from that date, even after a later heartbeat', async () => {
+    const { first, second, command } = servers()
+    const { session } = await first.start(command())
+    const nowMs = session.startedAtMs + TTL_MS - 1_000
+    await first.keepAliveAhead(session.sessionId, nowMs, 20_000)
+    await second.keepAlive(session.sessionId, nowMs + 1)
+    const endMs = nowMs + 20_000 + TTL_MS
+    expect(await second.find(session.sessionId, endMs - 1)).toMatchObject({ status: 'active' })
+    expect(await second.find(session.sessionId, endMs)).toMatchObject({ exitedAtMs: endMs })
+  })
+
   it('[SES-27] the latest keep-alive wins when keep-alives arrive out of order', async () => {
     const { first, second, command } = servers()
     const { session } = await first.start(command())

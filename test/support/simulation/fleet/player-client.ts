@@ -46,8 +46,13 @@ export class PlayerClient<View> {
   }
 
   /** Opens a socket, and resolves with its close code. */
-  async listen(sessionId: string, message: MatchSocketEvents<View>['message']): Promise<number | undefined> {
-    const url = new URL(`/game/sessions/${sessionId}/live?playing=true`, pick(this.random, this.#origins))
+  async listen(
+    sessionId: string,
+    message: MatchSocketEvents<View>['message'],
+    isPlaying = true,
+  ): Promise<number | undefined> {
+    const query = isPlaying ? '?playing=true' : ''
+    const url = new URL(`/game/sessions/${sessionId}/live${query}`, pick(this.random, this.#origins))
     const code = await new Promise<number | undefined>((closed) => {
       const events = { message, closed }
       this.socket = new MatchSocket<View>(this.#world.network, this.random, this.#simProcess, url, events)

@@ -83,6 +83,18 @@ describe('a live feed', () => {
     expect(regions(client)).toEqual(['us 2'])
   })
 
+  it('[LIVE-3] detects such a change within 100 s, however long the TTL is', async () => {
+    const { connect, relocate, advance } = await createFeeds(
+      {},
+      { ...DEFAULT_SESSION_SETTINGS, ttlMs: 3_600_000 },
+    )
+    const client = await connect()
+    await advance(5_000)
+    await relocate('us')
+    await advance(100_000)
+    expect(regions(client)).toEqual(['eu 1', 'us 2'])
+  })
+
   it('[LIVE-4] keeps its session from expiring', async () => {
     const sessionSettings = { ...DEFAULT_SESSION_SETTINGS, ttlMs: 6_000 }
     const { connect, find, advance } = await createFeeds({}, sessionSettings)
@@ -94,25 +106,31 @@ describe('a live feed', () => {
     expect((await find())?.status).toBe('expired')
   })
 
-  it('[SES-34] retries failed keep-alives at random times, between half an interval and a whole one', async () => {
-    const { connect, store, runtime, advance } = await createFeeds(
-      {},
-      { ...DEFAULT_SESSION_SETTINGS, ttlMs: 30_000 },
-    )
-    const client = await connect()
-    await advance(5_000)
-    const attemptsMs: number[] = []
-    store.keepAlive = () => {
-      attemptsMs.push(runtime.monotonicNowMs())
-      return Promise.reject(new StoreUnavailableError('the store is down'))
-    }
-    await advance(100_000)
-    const delaysMs = attemptsMs.slice(1).map((atMs, index) => atMs - (attemptsMs[index] ?? 0))
-    expect(client.closed).toBeUndefined()
-    expect(Math.min(...delaysMs)).toBeGreaterThanOrEqual(5_000)
-    expect(Math.max(...delaysMs)).toBeLessThanOrEqual(10_000)
-    expect(new Set(delaysMs).size).toBeGreaterThan(2)
-  })
+  it.each([
+    [30_000, 10_000],
+    [300_000, 30_000],
+  ])(
+    '[SES-34] with a TTL of %i ms, retries failed keep-alives at random times within %i ms',
+    async (ttlMs, retryMs) => {
+      const { connect, store, runtime, advance } = await createFeeds(
+        {},
+        { ...DEFAULT_SESSION_SETTINGS, ttlMs },
+      )
+      const client = await connect()
+      await advance(5_000)
+      const attemptsMs: number[] = []
+      store.keepAlive = () => {
+        attemptsMs.push(runtime.monotonicNowMs())
+        return Promise.reject(new StoreUnavailableError('the store is down'))
+      }
+      await advance(10 * retryMs)
+      const delaysMs = attemptsMs.slice(1).map((atMs, index) => atMs - (attemptsMs[index] ?? 0))
+      expect(client.closed).toBeUndefined()
+      expect(Math.min(...delaysMs)).toBeGreaterThanOrEqual(retryMs / 2)
+      expect(Math.max(...delaysMs)).toBeLessThanOrEqual(retryMs)
+      expect(new Set(delaysMs).size).toBeGreaterThan(2)
+    },
+  )
 
   it('[LIVE-4] relocates its session when the region is unavailable', async () => {
     const { connect, unavailable, advance, find } = await createFeeds()
