@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sumMetric } from '../../../test/support/load/server-cluster.ts'
 import { percentile } from '../../statistics.ts'
-import { limitCapacity, measureSteadyLoad, measureStatements } from '../../../test/support/load/deployment.ts'
+import { measureStatements } from '../../../test/support/load/deployment.ts'
 import { atLeast, atMost, type Check, type Outcome, report, type Scenario } from '../scenario.ts'
 import { type Arena, startArena, waitUntil } from './arena.ts'
 import type { Duel } from './duel.ts'
@@ -25,6 +25,9 @@ const IDLE_MATCHES = 5
 const LEAD_IN_MS = 8_000
 /** Covers the pause for a failed server and a whole turn after it. */
 const AFTER_REGION_LOSS_SECONDS = 35
+/** Statements per second. The moves alone take 50. It is fixed, so that a build that needs less does not get a smaller store. */
+const STORE_CAPACITY = 107
+const MAX_FAILOVER_WAIT_SECONDS = 35
 const OVERCHARGE = 'most time taken from a chess clock'
 const PENDING_MOVES = 'pending moves land after the recovery within'
 
@@ -87,7 +90,9 @@ export function regionLossInPlay(fault: 'killed' | 'frozen'): Scenario {
     await arena.addDuels(MATCHES / 2, { homes: ['eu', 'eu'] })
     await arena.addDuels(MATCHES / 2, { homes: ['us', 'us'] })
     const sessions = arena.duels.flatMap((duel) => duel.sessions)
-    await limitCapacity(arena, await measureSteadyLoad(arena), 0.75)
+    await sleep(LEAD_IN_MS)
+    arena.proxy.capacity = STORE_CAPACITY
+    const steady = await measureStatements(arena.proxy, LEAD_IN_MS / 1_000)
 
     const disconnected = new Set<string>()
     for (const session of sessions.filter(({ region }) => region === 'us'))
@@ -100,9 +105,10 @@ export function regionLossInPlay(fault: 'killed' | 'frozen'): Scenario {
 
     arena.proxy.capacity = Infinity
     const experience = summarize(await arena.finish())
-    return titled(`A region is ${fault} at 75% load during timed matches`, [
-      atMost('players who lost a turn', (100 * experience.playersWithLostTurn) / sessions.length, 1, '%'),
-      ...checkMoves(experience),
+    return titled(`A region is ${fault} under load during timed matches`, [
+      report("share of the store's capacity in use before", (100 * steady) / STORE_CAPACITY, '%'),
+      atMost(`players who lost a turn, of ${sessions.length}`, experience.playersWithLostTurn, 0),
+      ...checkMoves(experience, MAX_FAILOVER_WAIT_SECONDS),
       atMost('matches that did not resume', stuck.length, 0),
       atMost('other players disconnected', othersDisconnected, 0),
       report(OVERCHARGE, experience.maxOverchargeMs / 1_000, ' s'),
@@ -208,17 +214,14 @@ function checkExperience(experience: Experience): Check[] {
   ]
 }
 
-function checkMoves({
-  errors,
-  longestWaitMs,
-  lostMoves,
-  repeatedMoves,
-  missingResults,
-}: Experience): Check[] {
+function checkMoves(experience: Experience, maxWaitSeconds?: number): Check[] {
+  const { errors, longestWaitMs, lostMoves, repeatedMoves, missingResults } = experience
   if (errors.length > 0) console.error(`  errors: ${[...new Set(errors)].join(', ')}`)
   return [
     report('errors shown', errors.length),
-    report('longest wait', longestWaitMs / 1_000, ' s'),
+    maxWaitSeconds === undefined
+      ? report('longest wait', longestWaitMs / 1_000, ' s')
+      : atMost('longest wait', longestWaitMs / 1_000, maxWaitSeconds, ' s'),
     atMost('moves lost or applied twice', lostMoves + repeatedMoves, 0),
     atMost('results that the webhook did not receive', missingResults, 0),
   ]
