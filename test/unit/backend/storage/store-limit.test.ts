@@ -211,6 +211,13 @@ describe('the limit', () => {
     expect((await measure(2, writes))[0]?.maxMs).toBeLessThan(700)
   })
 
+  it('[LOAD-1] does not keep growing if the server is busy and the store is overloaded too', async () => {
+    const { runtime, advance, traffic, queueMs } = cluster(100)
+    traffic(300, () => [1], { limit: new StoreLimit(runtime, silentLogger, () => 0) })
+    await advance(6_000)
+    expect(queueMs()).toBeLessThan(1_500)
+  })
+
   it('[LOAD-1] adapts when the store moves further away', async () => {
     const { advance, traffic, measure } = cluster(100_000)
     let distanceMs = 20
