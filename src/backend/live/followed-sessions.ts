@@ -18,6 +18,8 @@ export const SECOND_POLL_MS = 2_000
 /** Starting the relocations of a full server all at once would delay its pongs, and its players would reconnect. */
 const MAX_RELOCATIONS_PER_TICK = 4_000
 const CALL_TIMEOUT_MS = 5_000
+/** After a reconnect during a match, the keep-alive yields to moves for this long, or a tenth of a short TTL. */
+const MAX_YIELD_MS = 30_000
 
 export interface FollowedSessionsDeps extends FailoverDeps {
   readonly store: Pick<SessionStore, 'keepAlive' | 'relocate'>
@@ -39,6 +41,7 @@ interface FollowedSession {
   /** Undefined until the first poll, which catches the changes that were made while the feed was opening. */
   nextPollAtMs: number | undefined
   isPolling: boolean
+  readonly yieldsUntilMs: number
 }
 
 /**
@@ -86,8 +89,8 @@ export class FollowedSessions {
     const followedSession = this.#sessionsById.get(sessionId)
     if (followedSession) followedSession.feeds.add(feed)
     else {
-      if (this.#sessionsById.size === 0)
-        this.#notifiedFromMs = this.#deps.runtime.monotonicNowMs() + SECOND_POLL_MS
+      const nowMs = this.#deps.runtime.monotonicNowMs()
+      if (this.#sessionsById.size === 0) this.#notifiedFromMs = nowMs + SECOND_POLL_MS
       const feeds = new Set([feed])
       this.#sessionsById.set(sessionId, {
         feeds,
@@ -95,6 +98,9 @@ export class FollowedSessions {
         newestVersion: version,
         nextPollAtMs: undefined,
         isPolling: false,
+        yieldsUntilMs: feed.resumesMatch
+          ? nowMs + Math.min(MAX_YIELD_MS, this.#deps.ttlMs / 10 || Infinity)
+          : 0,
       })
     }
     this.update(session)
@@ -191,6 +197,7 @@ export class FollowedSessions {
     const { store, ttlMs, runtime } = this.#deps
     const { session, nextPollAtMs } = followedSession
     const nowMs = runtime.monotonicNowMs()
+    const canYield = this.#canYield(followedSession, nowMs)
     const intervalMs = pollIntervalMs(ttlMs)
     const retryMs = Math.min(intervalMs, MAX_KEEP_ALIVE_AGE_MS)
     if (nextPollAtMs === undefined)
@@ -198,16 +205,17 @@ export class FollowedSessions {
     // Reschedule only after a periodic poll, so that change events cannot postpone the next periodic poll.
     else if (nextPollAtMs <= nowMs) followedSession.nextPollAtMs = nowMs + intervalMs
     const jitteredAtMs = (ms: number) => nowMs + between(runtime.random('session-polls'), ms / 2, ms)
-    const result = await this.#withTimeout((deadline) =>
-      store.keepAlive(
+    const result = await this.#withTimeout((deadline) => {
+      if (canYield) deadline.priority = 'low'
+      return store.keepAlive(
         session.sessionId,
         runtime.wallNowMs(),
         deadline,
         undefined,
         session,
         keepAliveLeadMs(ttlMs),
-      ),
-    ).catch((error: unknown) => {
+      )
+    }).catch((error: unknown) => {
       // A shed keep-alive never reached the store, so it is still due.
       if (error instanceof OverloadedError) followedSession.nextPollAtMs = nextPollAtMs
       // Retry a little early, so that a keep-alive arrives before expiry resumes after an outage of the store.
@@ -218,6 +226,16 @@ export class FollowedSessions {
     if (nextPollAtMs === undefined && nowMs >= this.#notifiedFromMs)
       followedSession.nextPollAtMs = jitteredAtMs(intervalMs)
     this.update(result?.session ?? this.#asDeleted(followedSession))
+  }
+
+  #canYield(
+    { session, newestVersion, nextPollAtMs, yieldsUntilMs }: FollowedSession,
+    nowMs: number,
+  ): boolean {
+    const { ttlMs, regions } = this.#deps
+    // Without a TTL, a periodic poll keeps nothing alive, and only a relocation would wait for it.
+    const isRoutine = ttlMs === 0 && nextPollAtMs !== undefined && !regions.isUnavailable(session.region)
+    return session.version >= newestVersion && (isRoutine || nowMs < yieldsUntilMs)
   }
 
   /** A deleted session has no stored final state, so its feeds report it as exited. */
