@@ -1,4 +1,5 @@
 import { Alarm } from '../../base/alarm.ts'
+import { OverloadedError } from '../../base/errors.ts'
 import { backoffMs, between } from '../../base/rng.ts'
 import type { Deadline, Priority, Runtime } from '../../base/runtime-port.ts'
 import type { BackgroundWork } from '../matches/background-work.ts'
@@ -244,6 +245,9 @@ export class FollowedTicket {
       this.#failures = 0
       if (this.#hinted) this.#nextPollAtMs = 0
     } catch (error) {
+      // The client would otherwise repeat this read over HTTP, on every server.
+      if (this.#isResuming && error instanceof OverloadedError)
+        for (const feed of this.#feeds) feed.sendBusy()
       // Most players have no open ticket. Without backoff, their polls would multiply while the store is slow.
       const maxMs = (this.isOpen && this.#isAttended) || this.#isResuming ? WAITING_POLL_MS : IDLE_POLL_MS
       const delayMs = backoffMs(runtime.random('ticket-polls'), ++this.#failures, WAITING_POLL_MS, maxMs)

@@ -37,6 +37,8 @@ interface Peer {
   aliveAtMs: number
   /** How often this server has renewed its own lease since then. */
   missedRenewals: number
+  /** How many of the peer's renewals this server has read since the peer left the mesh. */
+  renewalsOutsideMesh: number
   /** When the peer stopped responding to pings. */
   silentSinceMs?: number | undefined
   nextPingAtMs: number
@@ -76,6 +78,7 @@ export class PeerMonitor {
     const peers = [...this.#peers.keys()].map((runId) => [
       runId,
       this.isGone(runId),
+      this.isCutOff(runId),
       this.failures(runId).at(-1),
     ])
     const { peerRunIds } = this.#deps.discovery
@@ -95,6 +98,12 @@ export class PeerMonitor {
 
   hasStoppedRenewing(runId: string): boolean {
     return (this.#peers.get(runId)?.missedRenewals ?? 0) >= GONE_AFTER_RENEWALS
+  }
+
+  /** Returns true if the run has left the mesh but may still write. The first renewal that is read can predate a crash. */
+  isCutOff(runId: string): boolean {
+    const renewals = this.#peers.get(runId)?.renewalsOutsideMesh ?? Infinity
+    return renewals > 1 && this.#deps.discovery.peerName(runId) === undefined
   }
 
   /** Returns true if the run can no longer record the presence of its players. */
@@ -144,7 +153,9 @@ export class PeerMonitor {
         -MAX_OUTAGES,
       )
 
-    const renewal = { renewedAt, aliveAtMs, missedRenewals: 0 }
+    const isInMesh = this.#deps.discovery.peerName(runId) !== undefined
+    const renewalsOutsideMesh = isInMesh ? 0 : (peer?.renewalsOutsideMesh ?? 0) + 1
+    const renewal = { renewedAt, aliveAtMs, missedRenewals: 0, renewalsOutsideMesh }
     if (peer) Object.assign(peer, renewal)
     else {
       // A new server can find the lease of a run that has already ended.

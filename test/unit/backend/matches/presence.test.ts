@@ -2,6 +2,7 @@ import { describe, expect, it, jest } from '@jest/globals'
 import { MAX_PRESENCE_WRITES } from '../../../../src/backend/matches/presence/local-presence.ts'
 import { awayUserIds } from '../../../../src/backend/matches/presence/presence.ts'
 import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
+import { OverloadedError } from '../../../../src/base/errors.ts'
 import { directRules } from '../../../support/direct-rules.ts'
 import { ALLOCATOR } from '../../../support/backend/match-cluster.ts'
 import { connectedMatch, presenceCluster, RULES } from './presence-fixture.ts'
@@ -224,6 +225,33 @@ describe('reconnects and tabs', () => {
     read.mockRestore()
     await advance(2_500)
     expect(ann.messages).toContainEqual(expect.objectContaining({ type: 'ticket', status: 'matched' }))
+  })
+
+  it('[LOAD-23] a player whose match cannot be resumed because of overload receives busy', async () => {
+    const { resumeMatch, faults, advance } = await connectedMatch()
+    await advance(10_000)
+    const read = jest.spyOn(faults.store, 'read').mockImplementation(unavailable)
+    const ann = resumeMatch('ann')
+    await advance(2_000)
+    expect(ann.messages).toEqual([])
+
+    read.mockRejectedValue(new OverloadedError('shed'))
+    await advance(2_000)
+    expect(ann.latest()).toEqual({ type: 'busy' })
+  })
+
+  it.each([
+    ['no polls if it has crashed', false],
+    ['polls if it still renews its lease', true],
+  ])('[LOAD-23] a server that leaves the mesh causes %s', async (_title, isRenewed) => {
+    const { lease, faults, advance } = await connectedMatch()
+    const read = jest.spyOn(faults.store, 'read')
+    faults.isMainAlive = false
+    // The last renewal before a crash is read after it.
+    await advance(2_000)
+    lease.isRenewed = isRenewed
+    await advance(3_000)
+    expect(read.mock.calls.some(([table]) => table === 'matches')).toBe(isRenewed)
   })
 
   it('a failed write is retried with backoff', async () => {
