@@ -256,9 +256,7 @@ export class SessionRepository implements SessionStore {
 
   find(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<Session | undefined> {
     return this.#runCall('looking up the session', deadline, async (call) => {
-      if (owner !== undefined)
-        return this.#resolver.findOwned(sessionId, owner, this.#expiryNowMs(nowMs), call)
-      const row = await this.#resolver.findRow(sessionId, undefined, call)
+      const row = await this.#resolver.findRow(sessionId, owner, call)
       return row && (await this.#resolver.currentState(row, this.#expiryNowMs(nowMs), call))
     })
   }

@@ -1,6 +1,6 @@
 import { expireIfDue } from '../../../sessions/decide.ts'
 import type { ListPosition, SessionPage, StoreEvents, UserSessionsQuery } from '../../../sessions/ports.ts'
-import { isUserId, type Session, type SessionSettings } from '../../../sessions/session.ts'
+import type { Session, SessionSettings } from '../../../sessions/session.ts'
 import { mapConcurrently, type Call } from '../connection/call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
 import type { KeepAlives } from './keep-alives.ts'
@@ -67,7 +67,8 @@ export class SessionResolver {
     call: Call,
     known?: Session,
   ): Promise<FoundRow | undefined> {
-    if (!isValidKey(sessionId)) return undefined
+    const hasValidLength = sessionId.length > 0 && sessionId.length <= MAX_SESSION_ID_LENGTH
+    if (!hasValidLength || !sessionId.isWellFormed()) return undefined
     const { tables } = this.#deps
     const row =
       (known && {
@@ -104,12 +105,6 @@ export class SessionResolver {
   async currentState(row: FoundRow, expiryNowMs: number, call: Call): Promise<Session | undefined> {
     const requireLatest = this.#deps.tables.usesLocalQuorum
     return (await this.resolve(row, expiryNowMs, this.#expireAt(expiryNowMs), call, requireLatest))?.session
-  }
-
-  /** Like `currentState`, but needs no `sessions` row, because the owner leads straight to `user_sessions`. */
-  async findOwned(sessionId: string, userId: string, expiryNowMs: number, call: Call) {
-    if (!isValidKey(sessionId) || !isUserId(userId)) return undefined
-    return this.#resolveById({ userId, sessionId }, expiryNowMs, call, this.#deps.tables.usesLocalQuorum)
   }
 
   /** Like `currentState`, but also applies `next` if the session is active. */
@@ -219,12 +214,10 @@ export class SessionResolver {
     { userId, sessionId, version = 0 }: { userId: string; sessionId: string; version?: number },
     expiryNowMs: number,
     call: Call,
-    requireLatest = false,
   ): Promise<Session | undefined> {
     const next = this.#expireAt(expiryNowMs)
     const request = { userId, sessionId, minVersion: version, checkExpiryAtMs: expiryNowMs, next }
-    const resolved = await this.#deps.authority.resolve({ ...request, requireLatest }, call)
-    if (resolved) this.remember(resolved.row, resolved.tracked.lastSeenMs)
+    const resolved = await this.#deps.authority.resolve(request, call)
     if (resolved?.didChange) await this.publish([resolved.tracked.session])
     return resolved?.tracked.session
   }
@@ -232,8 +225,4 @@ export class SessionResolver {
   #expireAt(expiryNowMs: number): NextState {
     return (tracked) => expireIfDue(tracked, expiryNowMs, this.#deps.sessionSettings)
   }
-}
-
-function isValidKey(sessionId: string): boolean {
-  return sessionId.length > 0 && sessionId.length <= MAX_SESSION_ID_LENGTH && sessionId.isWellFormed()
 }

@@ -25,17 +25,6 @@ async function createServers() {
   }
 }
 
-it("[LOAD-10] looking up a player's own session takes one read", async () => {
-  const { repository, tables, runtime, start } = createRepository()
-  await start('s1')
-  const findAs = (owner: string) => repository.find('s1', START_MS, runtime.deadline(DEADLINE_MS), owner)
-  tables.statements.length = 0
-
-  expect(await findAs('ann')).toMatchObject({ sessionId: 's1', status: 'active' })
-  expect(tables.statements).toHaveLength(1)
-  expect(await findAs('mallory')).toBeUndefined()
-})
-
 describe('a call with a session that the caller already knows', () => {
   it('[LOAD-10] needs one read to keep an old session alive and then relocate it', async () => {
     const { tables, keepAlive, relocate } = await createServers()
