@@ -18,8 +18,6 @@ export const SECOND_POLL_MS = 2_000
 /** Starting the relocations of a full server all at once would delay its pongs, and its players would reconnect. */
 const MAX_RELOCATIONS_PER_TICK = 4_000
 const CALL_TIMEOUT_MS = 5_000
-/** After a reconnect during a match, the keep-alive yields to moves for this long, or a tenth of a short TTL. */
-const MAX_YIELD_MS = 30_000
 
 export interface FollowedSessionsDeps extends FailoverDeps {
   readonly store: Pick<SessionStore, 'keepAlive' | 'relocate'>
@@ -41,7 +39,6 @@ interface FollowedSession {
   /** Undefined until the first poll, which catches the changes that were made while the feed was opening. */
   nextPollAtMs: number | undefined
   isPolling: boolean
-  readonly yieldsUntilMs: number
 }
 
 /**
@@ -89,8 +86,8 @@ export class FollowedSessions {
     const followedSession = this.#sessionsById.get(sessionId)
     if (followedSession) followedSession.feeds.add(feed)
     else {
-      const nowMs = this.#deps.runtime.monotonicNowMs()
-      if (this.#sessionsById.size === 0) this.#notifiedFromMs = nowMs + SECOND_POLL_MS
+      if (this.#sessionsById.size === 0)
+        this.#notifiedFromMs = this.#deps.runtime.monotonicNowMs() + SECOND_POLL_MS
       const feeds = new Set([feed])
       this.#sessionsById.set(sessionId, {
         feeds,
@@ -98,9 +95,6 @@ export class FollowedSessions {
         newestVersion: version,
         nextPollAtMs: undefined,
         isPolling: false,
-        yieldsUntilMs: feed.resumesMatch
-          ? nowMs + Math.min(MAX_YIELD_MS, this.#deps.ttlMs / 10 || Infinity)
-          : 0,
       })
     }
     this.update(session)
@@ -197,7 +191,7 @@ export class FollowedSessions {
     const { store, ttlMs, runtime } = this.#deps
     const { session, nextPollAtMs } = followedSession
     const nowMs = runtime.monotonicNowMs()
-    const canYield = this.#canYield(followedSession, nowMs)
+    const canYield = this.#canYield(followedSession)
     const intervalMs = pollIntervalMs(ttlMs)
     const retryMs = Math.min(intervalMs, MAX_KEEP_ALIVE_AGE_MS)
     if (nextPollAtMs === undefined)
@@ -217,7 +211,7 @@ export class FollowedSessions {
       )
     }).catch((error: unknown) => {
       // A shed keep-alive never reached the store, so it is still due.
-      if (error instanceof OverloadedError) followedSession.nextPollAtMs = nextPollAtMs
+      if (error instanceof OverloadedError && !canYield) followedSession.nextPollAtMs = nextPollAtMs
       // Retry a little early, so that a keep-alive arrives before expiry resumes after an outage of the store.
       else followedSession.nextPollAtMs = Math.min(followedSession.nextPollAtMs ?? 0, jitteredAtMs(retryMs))
       throw error
@@ -228,14 +222,14 @@ export class FollowedSessions {
     this.update(result?.session ?? this.#asDeleted(followedSession))
   }
 
-  #canYield(
-    { session, newestVersion, nextPollAtMs, yieldsUntilMs }: FollowedSession,
-    nowMs: number,
-  ): boolean {
+  /** Without a TTL, a poll keeps nothing alive, so it can wait for the moves. */
+  #canYield({ session, newestVersion, nextPollAtMs, feeds }: FollowedSession): boolean {
     const { ttlMs, regions } = this.#deps
-    // Without a TTL, a periodic poll keeps nothing alive, and only a relocation would wait for it.
-    const isRoutine = ttlMs === 0 && nextPollAtMs !== undefined && !regions.isUnavailable(session.region)
-    return session.version >= newestVersion && (isRoutine || nowMs < yieldsUntilMs)
+    if (ttlMs > 0 || session.version < newestVersion) return false
+
+    // A relocation follows the poll, and is urgent unless the player is in a match.
+    const mayRelocate = nextPollAtMs === undefined || regions.isUnavailable(session.region)
+    return !mayRelocate || feeds.values().some(({ resumesMatch }) => resumesMatch)
   }
 
   /** A deleted session has no stored final state, so its feeds report it as exited. */

@@ -6,6 +6,7 @@ import type { BackgroundWork } from '../matches/background-work.ts'
 import type { LocalMatch } from '../matches/local-match.ts'
 import type { LocalMatches } from '../matches/local-matches.ts'
 import { isBefore, type TicketPosition } from '../matches/routing/ticket-position.ts'
+import type { OutageMonitor } from '../regions/outages/outage-monitor.ts'
 import { offerKey, type OfferSender } from './offers.ts'
 import type { TicketFeed } from './ports.ts'
 import type { TicketService } from './ticket-service.ts'
@@ -32,6 +33,7 @@ export interface FollowedTicketDeps {
   readonly tickets: Pick<TicketService, 'read' | 'recover'>
   readonly localMatches: Pick<LocalMatches, 'open'>
   readonly offers: Pick<OfferSender, 'add'>
+  readonly outageMonitor: Pick<OutageMonitor, 'canUseStore'>
   readonly background: BackgroundWork
   readonly runtime: Runtime
 }
@@ -246,7 +248,7 @@ export class FollowedTicket {
       if (this.#hinted) this.#nextPollAtMs = 0
     } catch (error) {
       // The client would otherwise repeat this read over HTTP, on every server.
-      if (this.#isResuming && error instanceof OverloadedError)
+      if (this.#isResuming && error instanceof OverloadedError && this.#deps.outageMonitor.canUseStore)
         for (const feed of this.#feeds) feed.sendBusy()
       // Most players have no open ticket. Without backoff, their polls would multiply while the store is slow.
       const maxMs = (this.isOpen && this.#isAttended) || this.#isResuming ? WAITING_POLL_MS : IDLE_POLL_MS

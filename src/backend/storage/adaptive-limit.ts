@@ -12,7 +12,7 @@ const LATE_MARGIN_MS = 100
  * CPU, not for the store, and a lower limit would only allow fewer calls in each slow turn of the loop.
  */
 const MIN_IDLE_MS = 25
-/** A busy server can be waiting for the store too, as in a failover, so a call that is later than this shows no spare capacity. */
+/** A busy server can be waiting for the store too. A call that is this late never raises the limit above its initial value. */
 const MAX_CPU_DELAY_MS = 400
 /**
  * A server that takes over players in a failover runs some operations for the first time while the store has a queue.
@@ -71,10 +71,11 @@ export class AdaptiveLimit {
     const lateAfterMs = LATE_FACTOR * known.baselineMs + LATE_MARGIN_MS
     const fairness = FAIRNESS_STEP / this.#limit
     const isLate = latencyMs > lateAfterMs && (idleMs >= MIN_IDLE_MS || !hasSucceeded)
-    const usefulLimit = latencyMs > lateAfterMs + MAX_CPU_DELAY_MS ? 0 : 2 * inFlight
+    const isVeryLate = latencyMs > lateAfterMs + MAX_CPU_DELAY_MS
+    const ceiling = isVeryLate ? INITIAL_LIMIT : Math.max(INITIAL_LIMIT, 2 * inFlight)
     if (isLate) this.#limit = Math.max(MIN_LIMIT, this.#limit - 0.5 + fairness)
     // A limit that is not in use must not grow, because nothing shows that the store could handle it.
-    else if (hasSucceeded && this.#limit < Math.max(INITIAL_LIMIT, usefulLimit))
+    else if (hasSucceeded && this.#limit < ceiling)
       this.#limit = Math.min(MAX_LIMIT, this.#limit + 1 + fairness)
 
     if (!hasSucceeded) return

@@ -99,6 +99,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
     tickets,
     localMatches,
     offers,
+    outageMonitor: matches.outageMonitor,
     background,
     runtime,
   })

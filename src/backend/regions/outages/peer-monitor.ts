@@ -100,7 +100,7 @@ export class PeerMonitor {
     return (this.#peers.get(runId)?.missedRenewals ?? 0) >= GONE_AFTER_RENEWALS
   }
 
-  /** Returns true if the run has left the mesh but may still write. The first renewal that is read can predate a crash. */
+  /** Returns true if the run has left the mesh but may still write. That takes two renewals, because the first can predate a crash. */
   isCutOff(runId: string): boolean {
     const renewals = this.#peers.get(runId)?.renewalsOutsideMesh ?? Infinity
     return renewals > 1 && this.#deps.discovery.peerName(runId) === undefined

@@ -43,14 +43,19 @@ it('the session of a player who resumes a match relocates with low priority', as
   expect([(await find())?.region, relocate.mock.lastCall?.[2].priority]).toEqual(['us', 'low'])
 })
 
-it('[LOAD-2] the keep-alive of a player who resumes a match yields to moves, but only at first', async () => {
-  const { connect, store, advance } = await createFeeds()
+it('[LOAD-2] without a TTL, the poll of a player who resumes a match yields to moves, and backs off', async () => {
+  const { connect, store, advance } = await createFeeds({ ttlMs: 0 })
   const keepAlive = jest.spyOn(store, 'keepAlive').mockRejectedValue(new OverloadedError('shed'))
   await connect({ playing: 'true' })
-  expect(keepAlive.mock.lastCall?.[2].priority).toBe('low')
+  await advance(15_000)
+  expect(keepAlive.mock.calls.map((call) => call[2].priority)).toEqual(['low', 'low'])
+})
 
-  await advance(35_000)
-  expect(keepAlive.mock.lastCall?.[2].priority).toBeUndefined()
+it("[LIVE-4] with a TTL, that poll keeps its high priority, because the player's session may be about to expire", async () => {
+  const { connect, store } = await createFeeds({ ttlMs: 300_000 })
+  const keepAlive = jest.spyOn(store, 'keepAlive')
+  await connect({ playing: 'true' })
+  expect(keepAlive.mock.calls.map((call) => call[2].priority)).toEqual([undefined])
 })
 
 it.each([

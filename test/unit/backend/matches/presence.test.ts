@@ -238,6 +238,13 @@ describe('reconnects and tabs', () => {
     read.mockRejectedValue(new OverloadedError('shed'))
     await advance(2_000)
     expect(ann.latest()).toEqual({ type: 'busy' })
+
+    // If the store hangs for this server, another server may be faster.
+    jest.spyOn(faults.store, 'check').mockImplementation(unavailable)
+    await advance(2_000)
+    const { length } = ann.messages
+    await advance(4_000)
+    expect(ann.messages).toHaveLength(length)
   })
 
   it.each([

@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import { createRepository, DEADLINE_MS, settingsOf, START_MS } from './repository-fixture.ts'
 
 const TTL_MS = 60_000
@@ -59,4 +59,16 @@ describe('a call with a session that the caller already knows', () => {
       })
     },
   )
+})
+
+it('[DEL-5] its owner cannot find an erased session, even if the write of its start arrives again', async () => {
+  const { repository, tables, start, runToCompletion } = createRepository()
+  const decide = jest.spyOn(tables, 'decide')
+  await start('s1')
+  const writes = [...decide.mock.calls]
+  await runToCompletion((deadline) => repository.eraseUser('ann', deadline))
+  for (const write of writes) expect(await tables.decide(...write)).toMatchObject({ kind: 'applied' })
+
+  const found = await runToCompletion((deadline) => repository.find('s1', START_MS, deadline, 'ann'))
+  expect([found.value, found.error]).toEqual([undefined, undefined])
 })
