@@ -129,13 +129,16 @@ class Population implements Disposable {
     const table = await this.#running.openTable()
     let dueAtMs = performance.now() + randomInt(MOVE_INTERVAL_MS)
 
-    for (let movesLeft = randomInt(1, MAX_MOVES + 1); movesLeft > 0; movesLeft--) {
-      await sleep(Math.max(0, dueAtMs - performance.now()))
-      if (this.#isStopped) return
-      await table.move({ endsMatch: movesLeft === 1 })
-      this.#counts.latenciesMs.push(performance.now() - dueAtMs)
-      dueAtMs += MOVE_INTERVAL_MS
+    try {
+      for (let movesLeft = randomInt(1, MAX_MOVES + 1); movesLeft > 0; movesLeft--) {
+        await sleep(Math.max(0, dueAtMs - performance.now()))
+        if (this.#isStopped) return
+        await table.move({ endsMatch: movesLeft === 1 })
+        this.#counts.latenciesMs.push(performance.now() - dueAtMs)
+        dueAtMs += MOVE_INTERVAL_MS
+      }
+    } finally {
+      await table.leave(this.#isStopped || Math.random() < DISCONNECT_SHARE ? 'disconnect' : 'exit')
     }
-    await table.leave(Math.random() < DISCONNECT_SHARE ? 'disconnect' : 'exit')
   }
 }

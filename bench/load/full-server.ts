@@ -19,8 +19,8 @@ import { atLeast, report, type Scenario } from './scenario.ts'
 const TICK_MS = 500
 const PING_AFTER_TICKS = 10
 const UNACKNOWLEDGED_PING_AFTER_TICKS = 2
-/** A server reads each connected session every 30 s, so a shorter measurement would miss some of the work. */
-const MEASURE_MS = 30_000
+/** A server reads each connected session every 100 s, so a shorter measurement would miss some of the work. */
+const MEASURE_MS = 100_000
 const CONNECT_TIMEOUT_MS = 10_000
 
 interface Score {

@@ -3,7 +3,7 @@ import type { GameSession } from '../../src/client/index.ts'
 import { CapacityProxy, sumCounts } from '../../test/support/capacity-proxy.ts'
 import type { ServerProcess } from '../../test/support/server-process.ts'
 import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
-import { POLL_CYCLE_SECONDS } from '../../test/support/load/deployment.ts'
+import { POLL_CYCLE_SECONDS, TTL_SECONDS } from '../../test/support/load/deployment.ts'
 import { Cluster } from '../../test/support/load/server-cluster.ts'
 import { meshBytesReceived } from '../../test/support/load/server-usage.ts'
 import { countMessages } from './message-counter.ts'
@@ -48,10 +48,11 @@ export async function startMeteredCluster(directory: string, matches: number) {
   const twoServerProxy = stack.use(await CapacityProxy.start(env.CASSANDRA_HOSTS))
   const cluster = stack.use(new Cluster(directory, env))
 
-  const main = await cluster.addServer(GAME_SETTINGS)
+  const SESSION_TTL_SECONDS = String(TTL_SECONDS)
+  const main = await cluster.addServer({ ...GAME_SETTINGS, SESSION_TTL_SECONDS })
   // Without a player URL, a client cannot fail over to a server that another proxy meters, even on a busy machine.
   const addRegion = (region: string, settings = {}) =>
-    addGameRegion(cluster, main, region, { PLAYER_URL: '', ...settings })
+    addGameRegion(cluster, main, region, { PLAYER_URL: '', SESSION_TTL_SECONDS, ...settings })
   const [solo, first, second, uninvolved] = await Promise.all([
     addRegion('solo', { CASSANDRA_HOSTS: oneServerProxy.address }),
     addRegion('pair', { CASSANDRA_HOSTS: twoServerProxy.address }),

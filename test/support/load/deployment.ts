@@ -11,7 +11,8 @@ import { Population, type PopulationOptions } from './population.ts'
 
 /** Matches every statement except each server's lease and token polls. */
 export const NOT_SERVER_POLLS = /^\w+ (?!servers$|cluster_values$)/
-/** A server reads each connected session this often, so every period of this length has the same idle load. */
+/** With this TTL, a server polls sessions as often as tickets, so every period of `POLL_CYCLE_SECONDS` has the same idle load. */
+export const TTL_SECONDS = 90
 export const POLL_CYCLE_SECONDS = 30
 const WARM_UP_MS = 10_000
 /** How long the cluster runs at its limited capacity before a fault. */
@@ -31,7 +32,11 @@ export async function startProxiedCluster(directory: string, env: Env = {}) {
 export type Deployment = Awaited<ReturnType<typeof startDeployment>>
 
 /** Starts main, eu and us on Cassandra, and connects half of the players to each region. */
-export async function startDeployment(directory: string, players: PopulationOptions, ttlSeconds = 300) {
+export async function startDeployment(
+  directory: string,
+  players: PopulationOptions,
+  ttlSeconds = TTL_SECONDS,
+) {
   await using stack = new AsyncDisposableStack()
   const env = { SESSION_TTL_SECONDS: String(ttlSeconds) }
   const { proxy, cluster } = stack.use(await startProxiedCluster(directory, env))
