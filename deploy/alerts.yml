@@ -169,7 +169,7 @@ groups:
         expr: |
           sum by (queue, outcome) (increase(gamemesh_task_runs_total{outcome!~"answered|canceled"}[40m])) >= 3
             > on (queue) group_left 0.01 * sum by (queue) (increase(gamemesh_task_runs_total[40m]))
-          or on (queue) label_replace(sum by (queue) (increase(gamemesh_stuck_task_runs_total[15m])) > 0, "outcome", "stuck", "", "")
+          or sum by (queue, outcome) (increase(gamemesh_stuck_task_runs_total[15m])) > 0
         labels:
           severity: warning
         annotations:

@@ -177,5 +177,5 @@ export interface MatchMetrics {
   observeDeadlines(queues: readonly string[], delayMs: (queue: string) => number): void
   rulesFailed(queue: string, reason: 'error' | 'timeout' | 'throttled'): void
   taskFinished(queue: string, outcome: TaskOutcome): void
-  taskStuck(queue: string): void
+  taskStuck(queue: string, outcome: TaskOutcome): void
 }

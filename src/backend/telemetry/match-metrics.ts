@@ -52,7 +52,11 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     'Runs of tasks, by outcome: answered, canceled, error, timeout, rejected (by the rules) or no_hook. After the last four, the task runs again.',
     'outcome',
   )
-  const stuckTaskRuns = queueCounter('stuck_task_runs_total', 'Failed runs of tasks, from the fifth attempt.')
+  const stuckTaskRuns = queueCounter(
+    'stuck_task_runs_total',
+    'Failed runs of tasks, from the fifth attempt.',
+    'outcome',
+  )
   const waitingForCapacity = new Map<string, number>()
   const offers = queueCounter(
     'offer_batches_total',
@@ -92,7 +96,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     },
     rulesFailed: (queue, reason) => rulesFailures.inc({ ...label(queue), reason }),
     taskFinished: (queue, outcome) => taskRuns.inc({ ...label(queue), outcome }),
-    taskStuck: (queue) => stuckTaskRuns.inc(label(queue)),
+    taskStuck: (queue, outcome) => stuckTaskRuns.inc({ ...label(queue), outcome }),
     offersTransferred: (queue, direction) => offers.inc({ ...label(queue), direction }),
     roundCompleted: (queue) => rounds.inc(label(queue)),
     observe(names, size) {
@@ -118,7 +122,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
         for (const outcome of ['overdue', 'dropped']) webhooks.inc({ queue, outcome }, 0)
         for (const reason of ['error', 'timeout', 'throttled']) rulesFailures.inc({ queue, reason }, 0)
         for (const outcome of TASK_OUTCOMES) taskRuns.inc({ queue, outcome }, 0)
-        stuckTaskRuns.inc({ queue }, 0)
+        for (const outcome of TASK_OUTCOMES) stuckTaskRuns.inc({ queue, outcome }, 0)
         for (const direction of ['sent', 'received']) offers.inc({ queue, direction }, 0)
       }
     },

@@ -335,7 +335,8 @@ tests:
     input_series:
       - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x120 }
       - { series: 'gamemesh_task_runs_total{queue="chess",outcome="answered"}', values: 0+500x120 }
-      - { series: 'gamemesh_stuck_task_runs_total{queue="chess"}', values: 0x11 1x11 2x11 3x11 4x11 5x60 }
+      - series: 'gamemesh_stuck_task_runs_total{queue="chess",outcome="error"}'
+        values: 0x11 1x11 2x11 3x11 4x11 5x60
     promql_expr_test:
       - expr: *stalled
         eval_time: 59m

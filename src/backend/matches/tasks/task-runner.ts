@@ -225,7 +225,7 @@ export class TaskRunner {
     const { metrics, log } = this.#deps
     const outcome = error instanceof TaskFailedError ? error.outcome : 'error'
     metrics?.taskFinished(queue, outcome)
-    if (task.attempt >= STUCK_FROM_ATTEMPT) metrics?.taskStuck(queue)
+    if (task.attempt >= STUCK_FROM_ATTEMPT) metrics?.taskStuck(queue, outcome)
     if (!this.#logLines.tryCharge(queue, 1)) return
 
     const { failure, stack } = describeThrown(error)
