@@ -6,7 +6,7 @@ import { formatCounts } from './fleet-command.ts'
 import { checkFleetSeed, type FleetSummary, summarizeFleet } from './fleet/fleet-seeds.ts'
 import { type FleetReport, runFleet } from './fleet/fleet.ts'
 import { DUTIES } from './fleet/liveness/liveness-history.ts'
-import { livenessPlan, randomServers } from './fleet/liveness/liveness-plan.ts'
+import { livenessPlan, randomServers, randomTtlMs } from './fleet/liveness/liveness-plan.ts'
 import { describeServers, FAULT_NAMES, type FaultName } from './fleet/liveness/planned-server.ts'
 
 /** A campaign with at least this many seeds must cover every fault and every duty. */
@@ -38,7 +38,12 @@ export function checkLiveness(options: LivenessOptions): Promise<number> {
       `${elapsedSeconds.toFixed(1)} s for ${Math.round(virtualMs / 1000)} s of virtual time`,
     ],
     runWithTrace: (show) =>
-      runFleet({ ...NO_WINDOW, seed: from, plan: livenessPlan(randomServers(from, names)), show }),
+      runFleet({
+        ...NO_WINDOW,
+        seed: from,
+        plan: livenessPlan(randomServers(from, names), randomTtlMs(from)),
+        show,
+      }),
   })
 }
 
@@ -48,7 +53,8 @@ export async function checkSeed(
   { once, fault }: Pick<LivenessOptions, 'once' | 'fault'>,
 ): Promise<CheckedSeed<FleetReport>> {
   const servers = randomServers(seed, selectFaults(fault))
-  const checked = await checkFleetSeed(seed, { ...NO_WINDOW, twice: !once, plan: livenessPlan(servers) })
+  const plan = livenessPlan(servers, randomTtlMs(seed))
+  const checked = await checkFleetSeed(seed, { ...NO_WINDOW, twice: !once, plan })
   if (checked.violations.length === 0) return checked
   return {
     ...checked,

@@ -54,7 +54,7 @@ export class LivenessFleet {
     this.#startServers()
     await scheduler.runUntil(STARTUP_MS)
 
-    // These players only stay connected, for longer than a session's TTL.
+    // These players only stay connected, for longer than the short TTL.
     for (const { name } of this.#healthy)
       void this.#player({ userId: `idle-at-${name}`, origins: [serverOrigin(name)] }).connect()
 

@@ -17,17 +17,23 @@ const ONSETS = ['while running', 'while running', 'while running', 'from boot', 
 const EARLIEST_FAULT_MS = 10_000
 const FAULT_SPREAD_MS = 20_000
 const CLOCK_ERRORS_MS = [10_000, 60_000, 3_600_000, 86_400_000]
-const SESSION_TTL_MS = 45_000
+/** With the short TTL, a session can expire within a run. With the usual one, polls are too rare to cover a lost message. */
+const SHORT_TTL_MS = 45_000
+const USUAL_TTL_MS = 300_000
 
-export function livenessPlan(servers: readonly PlannedServer[]): Partial<FleetPlan> {
+export function livenessPlan(servers: readonly PlannedServer[], ttlMs = SHORT_TTL_MS): Partial<FleetPlan> {
   return {
     liveness: servers,
-    sessionSettings: { policy: 'resume', ttlMs: SESSION_TTL_MS },
+    sessionSettings: { policy: 'resume', ttlMs },
     retentionMs: 0,
     skewMs: 40,
     links: GOOD_LINKS,
     statementsPerSecond: 10_000,
   }
+}
+
+export function randomTtlMs(seed: number): number {
+  return pick(seededStream(seed, 'liveness TTL'), [SHORT_TTL_MS, USUAL_TTL_MS])
 }
 
 /** The seeds take turns with the faults in `names`, and one seed in each round has no fault. */
