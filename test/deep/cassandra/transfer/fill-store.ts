@@ -53,7 +53,8 @@ async function fillSessions(store: OpenedStore, deadline: Deadline): Promise<voi
   const relocated = await start('alice')
   await store.relocate(relocated, { to: 'us', nowMs: FILLED_AT_MS + 2 }, deadline)
   await store.relocate(relocated, { from: 'us', to: 'eu', nowMs: FILLED_AT_MS + 3 }, deadline)
-  await store.keepAlive(relocated, FILLED_AT_MS + 4, deadline)
+  // A socket dates its keep-alives ahead, so this one is still in the future during the transfer.
+  await store.keepAlive(relocated, FILLED_AT_MS + SETTINGS.ttlMs / 2, deadline)
 
   await store.start({ ...startCommand('carol'), region: 'us' }, deadline)
   await start('erased')
