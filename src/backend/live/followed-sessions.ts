@@ -191,7 +191,6 @@ export class FollowedSessions {
     const { store, ttlMs, runtime } = this.#deps
     const { session, nextPollAtMs } = followedSession
     const nowMs = runtime.monotonicNowMs()
-    const canYield = this.#canYield(followedSession)
     const intervalMs = pollIntervalMs(ttlMs)
     const retryMs = Math.min(intervalMs, MAX_KEEP_ALIVE_AGE_MS)
     if (nextPollAtMs === undefined)
@@ -199,19 +198,12 @@ export class FollowedSessions {
     // Reschedule only after a periodic poll, so that change events cannot postpone the next periodic poll.
     else if (nextPollAtMs <= nowMs) followedSession.nextPollAtMs = nowMs + intervalMs
     const jitteredAtMs = (ms: number) => nowMs + between(runtime.random('session-polls'), ms / 2, ms)
-    const result = await this.#withTimeout((deadline) => {
-      if (canYield) deadline.priority = 'low'
-      return store.keepAlive(
-        session.sessionId,
-        runtime.wallNowMs(),
-        deadline,
-        undefined,
-        session,
-        keepAliveLeadMs(ttlMs),
-      )
-    }).catch((error: unknown) => {
+    const leadMs = keepAliveLeadMs(ttlMs)
+    const result = await this.#withTimeout((deadline) =>
+      store.keepAlive(session.sessionId, runtime.wallNowMs(), deadline, undefined, session, leadMs),
+    ).catch((error: unknown) => {
       // A shed keep-alive never reached the store, so it is still due.
-      if (error instanceof OverloadedError && !canYield) followedSession.nextPollAtMs = nextPollAtMs
+      if (error instanceof OverloadedError) followedSession.nextPollAtMs = nextPollAtMs
       // Retry a little early, so that a keep-alive arrives before expiry resumes after an outage of the store.
       else followedSession.nextPollAtMs = Math.min(followedSession.nextPollAtMs ?? 0, jitteredAtMs(retryMs))
       throw error
@@ -220,16 +212,6 @@ export class FollowedSessions {
     if (nextPollAtMs === undefined && nowMs >= this.#notifiedFromMs)
       followedSession.nextPollAtMs = jitteredAtMs(intervalMs)
     this.update(result?.session ?? this.#asDeleted(followedSession))
-  }
-
-  /** Without a TTL, a poll keeps nothing alive, so it can wait for the moves. */
-  #canYield({ session, newestVersion, nextPollAtMs, feeds }: FollowedSession): boolean {
-    const { ttlMs, regions } = this.#deps
-    if (ttlMs > 0 || session.version < newestVersion) return false
-
-    // A relocation follows the poll, and is urgent unless the player is in a match.
-    const mayRelocate = nextPollAtMs === undefined || regions.isUnavailable(session.region)
-    return !mayRelocate || feeds.values().some(({ resumesMatch }) => resumesMatch)
   }
 
   /** A deleted session has no stored final state, so its feeds report it as exited. */

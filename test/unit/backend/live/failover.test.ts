@@ -1,7 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import { Feed } from '../../../../src/backend/live/feed.ts'
 import { FollowedSessions } from '../../../../src/backend/live/followed-sessions.ts'
-import { OverloadedError } from '../../../../src/base/errors.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
@@ -42,38 +41,6 @@ it('the session of a player who resumes a match relocates with low priority', as
   await connect({ unreachable: 'eu', playing: 'true' })
   expect([(await find())?.region, relocate.mock.lastCall?.[2].priority]).toEqual(['us', 'low'])
 })
-
-it('[LOAD-2] without a TTL, the poll of a player who resumes a match yields to moves, and backs off', async () => {
-  const { connect, store, advance } = await createFeeds({ ttlMs: 0 })
-  const keepAlive = jest.spyOn(store, 'keepAlive').mockRejectedValue(new OverloadedError('shed'))
-  await connect({ playing: 'true' })
-  await advance(15_000)
-  expect(keepAlive.mock.calls.map((call) => call[2].priority)).toEqual(['low', 'low'])
-})
-
-it("[LIVE-4] with a TTL, that poll keeps its high priority, because the player's session may be about to expire", async () => {
-  const { connect, store } = await createFeeds({ ttlMs: 300_000 })
-  const keepAlive = jest.spyOn(store, 'keepAlive')
-  await connect({ playing: 'true' })
-  expect(keepAlive.mock.calls.map((call) => call[2].priority)).toEqual([undefined])
-})
-
-it.each([
-  [0, 'low'],
-  [60_000, undefined],
-])(
-  '[LOAD-2] a periodic poll yields to moves only if sessions have no TTL (%i ms)',
-  async (ttlMs, priority) => {
-    const { connect, store, advance, feeds, sessionId } = await createFeeds({ ttlMs })
-    const keepAlive = jest.spyOn(store, 'keepAlive')
-    await connect()
-    await advance(35_000)
-    expect(keepAlive.mock.lastCall?.[2].priority).toBe(priority)
-
-    feeds.sessionChanged(sessionId, 2)
-    expect(keepAlive.mock.lastCall?.[2].priority).toBeUndefined()
-  },
-)
 
 it('[SITE-34] a failover uses the latest region ranking that the player has sent', async () => {
   const { connect, find, advance, unavailable } = await createFeeds({ chooseRegion: toNearest })
