@@ -11,6 +11,12 @@ import { silentLogger } from '../../src/base/logger-port.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
 import { failOnDiscard } from './discards.ts'
 
+export const IDLE_STORE_LIMIT = {
+  current: MAX_LIMIT,
+  lastHighShedAtMs: -Infinity,
+  isSheddingHighPriority: false,
+}
+
 export const TOKEN_KEY = 'the token key of the test cluster'
 
 export const DUEL: Queue = {
@@ -104,7 +110,7 @@ export function memoryMatchmaking(
     {
       ...memoryMatchPorts(),
       region: 'eu',
-      storeLimit: { current: MAX_LIMIT, lastHighShedAtMs: -Infinity },
+      storeLimit: IDLE_STORE_LIMIT,
       health: { problem: undefined },
       findRegion: async () => undefined,
       reportDiscard: failOnDiscard,

@@ -11,7 +11,7 @@ import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
 const TICK_MS = 500
 
 export type LocalMatchesDeps = LocalMatchDeps & {
-  readonly peers: Pick<PeerMonitor, 'summary'>
+  readonly peers: Pick<PeerMonitor, 'summary' | 'checkOwnLoad'>
   readonly players: Pick<Players, 'hasTicketFor'>
 }
 
@@ -117,6 +117,9 @@ export class LocalMatches {
   /** Each match has its own alarm, so the tick visits them only if the store or another server has changed its state. */
   #tick(): void {
     const { outageMonitor, peers } = this.#deps
+    // A server that has lost the store sheds calls too, but its players should try another server.
+    if (!outageMonitor.isInOutage) peers.checkOwnLoad()
+
     const localOutages = outageMonitor.outages.filter(({ isLocal }) => isLocal).length
     const conditions = `${outageMonitor.phase} ${localOutages} ${peers.summary}`
     if (conditions !== this.#conditions) this.updateAll()

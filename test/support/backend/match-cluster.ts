@@ -22,7 +22,7 @@ import type { RequestContext } from '../../../src/base/request-context.ts'
 import type { Deadline } from '../../../src/base/runtime-port.ts'
 import { ANONYMOUS } from '../../../src/platform/http/callers.ts'
 import { manualRuntime } from '../manual-runtime.ts'
-import { memoryMatchmaking, memoryMatchStore, testQueues } from '../memory-matches.ts'
+import { IDLE_STORE_LIMIT, memoryMatchmaking, memoryMatchStore, testQueues } from '../memory-matches.ts'
 import { Client, NO_MOVES } from './feeds-fixture.ts'
 
 export const ALLOCATOR = 'http://allocator/{region}'
@@ -68,6 +68,7 @@ export function createCluster(
     allocate: (async (url) => ({ kind: 'ready', server: { url } })) as Allocator['allocate'],
     receive: async (_url: string, _deadline: Deadline) => {},
     storeAvailableSinceMs: -Infinity,
+    storeLimit: { ...IDLE_STORE_LIMIT },
     dropsEvents: false,
     dropsOffers: false,
     dropsReports: false,
@@ -100,6 +101,7 @@ export function createCluster(
       {
         queues,
         store: faults.store,
+        storeLimit: faults.storeLimit,
         health: faults,
         metrics: metrics[self],
         onTask: taskHooks[self],

@@ -27,6 +27,7 @@ export interface PeerMonitorDeps {
     readonly peerRunIds: readonly string[]
     peerName(runId: string): string | undefined
   }
+  readonly storeLimit: { readonly isSheddingHighPriority: boolean }
   readonly runtime: Runtime
 }
 
@@ -67,10 +68,10 @@ export class PeerMonitor {
     return this.#surges
   }
 
-  /** True if the latest leases showed a surge. */
+  /** True from a surge's detection until the leases no longer show it. */
   get isSurging(): boolean {
-    const isFresh = this.#deps.runtime.wallNowMs() - this.#readAtMs < SURGE_DETECTION_MS
-    return isFresh && this.#surges.at(-1)?.endMs === this.#readAtMs
+    const endMs = this.#surges.at(-1)?.endMs ?? -Infinity
+    return endMs >= this.#readAtMs && this.#deps.runtime.wallNowMs() - endMs < SURGE_DETECTION_MS
   }
 
   /** Changes whenever a peer joins, fails, recovers or leaves the mesh, and during a surge. */
@@ -123,9 +124,17 @@ export class PeerMonitor {
     runGuarded(runtime, () => this.#ping(runId, peer))
   }
 
+  /** An overloaded store delays the leases too, so a timer could fire before they show that this server sheds moves. */
+  checkOwnLoad(): void {
+    const { storeLimit, runtime } = this.#deps
+    const nowMs = runtime.wallNowMs()
+    const isRecorded = this.#surges.some(({ endMs }) => nowMs - endMs < MAX_LEASE_AGE_MS)
+    if (storeLimit.isSheddingHighPriority && !isRecorded) this.#recordOverload(nowMs)
+  }
+
   /** Handles the leases of all servers. Call it once per renewal of this server's lease, so that a slow store does not make peers look failed. */
   recordRenewals(renewals: readonly Renewal[]): void {
-    const { discovery, runtime } = this.#deps
+    const { discovery, storeLimit, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
 
     for (const peer of this.#peers.values()) peer.missedRenewals += 1
@@ -133,8 +142,8 @@ export class PeerMonitor {
       if (runId !== discovery.runId) this.#recordRenewal(runId, renewedAt, nowMs)
     this.#readAtMs = nowMs
 
-    if (renewals.some(({ runId, isShedding }) => isShedding && !this.isGone(runId)))
-      this.#recordOverload(nowMs)
+    const isReported = renewals.some(({ runId, isShedding }) => isShedding && !this.isGone(runId))
+    if (isReported || storeLimit.isSheddingHighPriority) this.#recordOverload(nowMs)
 
     for (const [runId, { missedRenewals, silentSinceMs }] of this.#peers) {
       if (missedRenewals >= FORGET_AFTER_RENEWALS) this.#peers.delete(runId)

@@ -103,6 +103,24 @@ describe("the match clock when a member's server fails", () => {
     expect(await elapsedMs()).toBe(11_500 + 10_000)
   })
 
+  it('[MATCH-427] keeps a turn at a server that sheds moves, even if the overload delays the leases', async () => {
+    const { ann, connect, lease, faults, killMain, advance, events } = await connectedMatch()
+    ann.close()
+    connect('ann')
+    await advance(TURN_MS - 8_000)
+    await killMain()
+    await advance(6_000)
+
+    lease.isReadable = false
+    faults.storeLimit.isSheddingHighPriority = true
+    await advance(20_000)
+    expect(await events()).toEqual([])
+
+    faults.storeLimit.isSheddingHighPriority = false
+    await advance(20_000)
+    expect(await events()).toEqual(['timer'])
+  })
+
   it('is not polled more often once the failure is known', async () => {
     const { killMain, faults, advance } = await connectedMatch()
     await killMain()

@@ -1,11 +1,11 @@
 import { expect, it } from '@jest/globals'
 import { PeerMonitor } from '../../../../src/backend/regions/outages/peer-monitor.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { NO_PEERS } from '../../../support/memory-matches.ts'
+import { IDLE_STORE_LIMIT, NO_PEERS } from '../../../support/memory-matches.ts'
 
 it('[MATCH-427] a server in a crash loop does not let overload stop the clocks for long', async () => {
   const { runtime, advance } = manualRuntime()
-  const peers = new PeerMonitor({ discovery: NO_PEERS, runtime })
+  const peers = new PeerMonitor({ discovery: NO_PEERS, storeLimit: IDLE_STORE_LIMIT, runtime })
   for (let seconds = 0; seconds < 300; seconds += 2) {
     const runId = `run-${Math.floor(seconds / 20)}`
     peers.recordRenewals([{ runId, renewedAt: runtime.wallNowMs(), isShedding: true }])
