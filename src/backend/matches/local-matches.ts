@@ -117,7 +117,7 @@ export class LocalMatches {
   /** Each match has its own alarm, so the tick visits them only if the store or another server has changed its state. */
   #tick(): void {
     const { outageMonitor, peers } = this.#deps
-    // A server that has lost the store sheds calls too, but its players should try another server.
+    // A surge sends `busy`, which would keep players at a server that sheds calls because it has lost the store.
     if (!outageMonitor.isInOutage) peers.checkOwnLoad()
 
     const localOutages = outageMonitor.outages.filter(({ isLocal }) => isLocal).length

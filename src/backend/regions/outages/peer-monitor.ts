@@ -68,7 +68,7 @@ export class PeerMonitor {
     return this.#surges
   }
 
-  /** True from a surge's detection until the leases no longer show it. */
+  /** True if the latest leases showed a surge, or this server has recorded one since then. */
   get isSurging(): boolean {
     const endMs = this.#surges.at(-1)?.endMs ?? -Infinity
     return endMs >= this.#readAtMs && this.#deps.runtime.wallNowMs() - endMs < SURGE_DETECTION_MS
@@ -124,7 +124,7 @@ export class PeerMonitor {
     runGuarded(runtime, () => this.#ping(runId, peer))
   }
 
-  /** An overloaded store delays the leases too, so a timer could fire before they show that this server sheds moves. */
+  /** Records a surge without waiting for the leases. The overload delays them too, and a timer could fire meanwhile. */
   checkOwnLoad(): void {
     const { storeLimit, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
