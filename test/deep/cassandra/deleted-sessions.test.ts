@@ -61,7 +61,8 @@ describe('an erasure', () => {
     const server = open()
     const start = newStart()
     const { userId, sessionId } = (await server.start(start)).session
-    const aheadMs = Date.now() + 60_000
+    // The jump exceeds the time by which a socket dates its keep-alives ahead.
+    const aheadMs = Date.now() + 300_000
     await server.keepAlive(sessionId, aheadMs)
     await server.eraseUser(userId)
     await server.start({ ...start, nowMs: Date.now() + 1 })

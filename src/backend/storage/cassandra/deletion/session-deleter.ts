@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import type { ListPosition } from '../../../sessions/ports.ts'
-import type { Session } from '../../../sessions/session.ts'
+import type { Session, SessionSettings } from '../../../sessions/session.ts'
+import { keepAliveLeadMs } from '../../../sessions/socket-keep-alive.ts'
 import { bucketFor } from '../sessions/active-list.ts'
 import type { Call } from '../connection/call.ts'
 import { derivedTimestampUs } from '../sessions/derived-rows.ts'
@@ -51,10 +52,13 @@ export interface IndexRowLocation {
 export class SessionDeleter {
   readonly #tables: TablePort
   readonly #runtime: Runtime
+  /** How far in the future a keep-alive can be dated without a clock jump. */
+  readonly #maxLeadMs: number
 
-  constructor(tables: TablePort, runtime: Runtime) {
+  constructor(tables: TablePort, { ttlMs }: SessionSettings, runtime: Runtime) {
     this.#tables = tables
     this.#runtime = runtime
+    this.#maxLeadMs = keepAliveLeadMs(ttlMs) + MAX_CLOCK_SKEW_MS
   }
 
   /** Deletes each given session for which `shouldDelete` returns true. Returns the deleted sessions. */
@@ -167,18 +171,18 @@ export class SessionDeleter {
 
   /**
    * Deletes the session's keep-alive row. An active session can have a keep-alive in flight. That keep-alive began
-   * before the `sessions` row was deleted, so a tombstone with the current time covers it.
+   * before the `sessions` row was deleted, so a tombstone with the current time covers it, unless it is dated ahead.
    *
-   * A socket or a clock jump can date a keep-alive in the future. Such a row is not deleted, and expires by its TTL
-   * instead. A tombstone with that timestamp would hide the keep-alives of a new session with the same ID, and the new
-   * session would expire.
+   * After a clock jump, a keep-alive's timestamp can be far in the future. Such a row is not deleted, and expires by
+   * its TTL instead. A tombstone with that timestamp would hide the keep-alives of a new session with the same ID, and
+   * the new session would expire.
    */
   async #deleteKeepAlive(session: Session, seenAtMs: number | undefined, call: Call): Promise<void> {
     const nowMs = session.status === 'active' ? Math.ceil(this.#runtime.wallNowMs()) : 0
     const newestMs = Math.max(seenAtMs ?? 0, nowMs)
     if (newestMs === 0) return
     const earliestNowMs = Math.floor(this.#runtime.wallNowMs() - this.#runtime.clockUncertaintyMs())
-    const tombstoneMs = newestMs <= earliestNowMs + MAX_CLOCK_SKEW_MS ? newestMs : earliestNowMs
+    const tombstoneMs = newestMs <= earliestNowMs + this.#maxLeadMs ? newestMs : earliestNowMs
     const row = { table: 'session_keep_alives', deletedId: session.sessionId } as const
     await call.write(() => this.#tables.write([row], tombstoneMs * MICROSECONDS_PER_MS))
   }

@@ -109,7 +109,7 @@ export class SessionRepository implements SessionStore {
     this.#authority = new UserAuthority(tables, this.#keepAlives, sessionSettings, runtime)
     this.#active = new ActiveList(tables, runtime, log)
     this.#derived = new DerivedRows(tables, this.#active, runtime, log)
-    this.#deleter = new SessionDeleter(tables, runtime)
+    this.#deleter = new SessionDeleter(tables, sessionSettings, runtime)
     const shared = {
       tables,
       sessionSettings,

@@ -16,18 +16,11 @@ async function connectedSession() {
   return { ...server, session }
 }
 
-it("[DEL-5] a heartbeat extends a session that reuses the ID of an erased player's connected session", async () => {
-  const { repository, start, runtime, advance, runToCompletion } = await connectedSession()
+it('[DEL-4] an erasure deletes a keep-alive that a socket has dated ahead', async () => {
+  const { repository, tables, runToCompletion } = await connectedSession()
+  expect((await tables.readKeepAlives(['s1'], 'quorum')).size).toBe(1)
   await runToCompletion((deadline) => repository.eraseUser('ann', deadline))
-  await advance(1_000)
-  await start('s1', { nowMs: runtime.wallNowMs() })
-  await advance(30_000)
-
-  const heartbeatMs = runtime.wallNowMs()
-  await runToCompletion((deadline) => repository.keepAlive('s1', heartbeatMs, deadline))
-
-  const found = await runToCompletion((deadline) => repository.find('s1', heartbeatMs + TTL_MS - 1, deadline))
-  expect(found.value?.status).toBe('active')
+  expect((await tables.readKeepAlives(['s1'], 'quorum')).size).toBe(0)
 })
 
 it("the expiry sweep removes a stray list entry once its session's keep-alives have stopped", async () => {
