@@ -14,7 +14,8 @@ import {
 
 const EMBEDDED: Env = { STORAGE: 'embedded' }
 /** Until Java has compiled Cassandra's code, the throughput is far lower. */
-const CASSANDRA_WARM_UP_ROUNDS = 6
+const CASSANDRA_WARM_UP_MS = 240_000
+const EMBEDDED_WARM_UP_MS = 10_000
 
 /** Measures matchmaking: first the matching algorithm on generated players, then real servers on both stores. */
 export const matches: Part = async ({ directory, rounds }) => {
@@ -35,7 +36,7 @@ export const matches: Part = async ({ directory, rounds }) => {
   await withCluster(EMBEDDED, async (cluster) => add(await measureStartsWithoutQueues(cluster)))
   await withCluster(EMBEDDED, async (cluster) => {
     const { eu } = await cluster.addMainAndRegion()
-    add(await measureThroughput(cluster, eu, 'the embedded store', 1))
+    add(await measureThroughput(cluster, eu, 'the embedded store', EMBEDDED_WARM_UP_MS))
     add(await measureLatency(cluster, eu, 'the embedded store'))
   })
 
@@ -45,7 +46,7 @@ export const matches: Part = async ({ directory, rounds }) => {
   await withCluster(cassandra, async (cluster) => add(await measureTwoMatchers(cluster, keyspace)))
   await withCluster(cassandra, async (cluster) => {
     const { main, eu } = await cluster.addMainAndRegion()
-    add(await measureThroughput(cluster, eu, 'Cassandra', CASSANDRA_WARM_UP_ROUNDS))
+    add(await measureThroughput(cluster, eu, 'Cassandra', CASSANDRA_WARM_UP_MS))
     add(await measureLatency(cluster, eu, 'Cassandra'))
     add(await measureMatcherLoss(cluster, main, eu))
   })

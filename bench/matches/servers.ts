@@ -9,6 +9,8 @@ import type { Row } from './report.ts'
 
 const THROUGHPUT_ROUNDS = 3
 const THROUGHPUT_TICKETS = 2_000
+/** Full rounds would saturate the CPU, and leave Java's compiler too little time to warm up Cassandra. */
+const WARM_UP_TICKETS = 20
 const CONTESTED_TICKETS = 1_200
 const PAIRS = 200
 const CONCURRENT_PAIRS = 8
@@ -20,7 +22,7 @@ export async function measureThroughput(
   cluster: Cluster,
   server: ServerProcess,
   store: string,
-  warmUpRounds: number,
+  warmUpMs: number,
 ): Promise<Row> {
   async function matchAll(count: number): Promise<number> {
     const players = await cluster.replacePlayers(count, server)
@@ -29,11 +31,15 @@ export async function measureThroughput(
     await allMatched(players)
     return count / secondsUntilMatched(players, startedAtMs, 1)
   }
+
+  const warmAtMs = performance.now() + warmUpMs
+  while (performance.now() < warmAtMs) await matchAll(WARM_UP_TICKETS)
+
   const rates: number[] = []
-  while (rates.length < warmUpRounds + THROUGHPUT_ROUNDS) rates.push(await matchAll(THROUGHPUT_TICKETS))
+  while (rates.length < THROUGHPUT_ROUNDS) rates.push(await matchAll(THROUGHPUT_TICKETS))
   console.error(`  tickets per second in each round: ${rates.map(Math.round).join(', ')}`)
 
-  const ticketsPerSecond = median(rates.slice(warmUpRounds))
+  const ticketsPerSecond = median(rates)
   return {
     scenario: `1v1 throughput on ${store}`,
     result: `${ticketsPerSecond.toFixed(0)} tickets per second`,
