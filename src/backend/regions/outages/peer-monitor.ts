@@ -141,6 +141,8 @@ export class PeerMonitor {
     for (const { runId, renewedAt } of renewals)
       if (runId !== discovery.runId) this.#recordRenewal(runId, renewedAt, nowMs)
     this.#readAtMs = nowMs
+    // A surge in the future was recorded before the clock was set back.
+    this.#surges = this.#surges.filter(({ endMs }) => endMs <= nowMs + SURGE_DETECTION_MS)
 
     const isReported = renewals.some(({ runId, isShedding }) => isShedding && !this.isGone(runId))
     if (isReported || storeLimit.isSheddingHighPriority) this.#recordOverload(nowMs)

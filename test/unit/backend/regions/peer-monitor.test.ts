@@ -13,3 +13,23 @@ it('[MATCH-427] a server in a crash loop does not let overload stop the clocks f
   }
   expect(peers.surges.map(({ startMs, endMs }) => endMs - startMs)).toEqual([60_000])
 })
+
+it('[MATCH-427] a surge ends even if a clock jump is reversed during it', async () => {
+  const { runtime, advance, setClock } = manualRuntime()
+  const storeLimit = { isSheddingHighPriority: true }
+  const peers = new PeerMonitor({ discovery: NO_PEERS, storeLimit, runtime })
+  setClock(3_600_000)
+  const lastRenewal = { runId: 'crashed', renewedAt: runtime.wallNowMs(), isShedding: false }
+  for (let renewal = 0; renewal < 3; renewal += 1) {
+    peers.recordRenewals([lastRenewal])
+    await advance(2_000)
+  }
+  expect(peers.isSurging).toBe(true)
+
+  storeLimit.isSheddingHighPriority = false
+  setClock(-3_600_000)
+  peers.recordRenewals([lastRenewal])
+
+  expect(peers.isSurging).toBe(false)
+  expect(peers.surges).toEqual([])
+})
