@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { deadlineTopic } from '../../src/backend/matches/async/async-reminders.ts'
-import { parseReminder, shardName, SHARDS } from '../../src/backend/matches/reminders/reminders.ts'
+import { ASYNC_POLICY } from '../../src/backend/matches/policy.ts'
+import { parseReminder, shardName, SHARDS, topicName } from '../../src/backend/matches/reminders/reminders.ts'
 import { atMost, type Check, formatValue, report } from '../load/scenario.ts'
 import type { State } from '../play/rules.ts'
 import { inRounds, type Table } from '../play/table.ts'
@@ -91,7 +91,9 @@ export async function measureDeadlines(
 
 /** A cursor passes a reminder only after its check has succeeded. */
 async function hasSweepPassed({ keyspace }: Deployment, atMs: number): Promise<boolean> {
-  const shards = Array.from({ length: SHARDS }, (_, shard) => shardName(deadlineTopic(ASYNC_QUEUE), shard))
+  const shards = Array.from({ length: SHARDS }, (_, shard) =>
+    shardName(topicName(ASYNC_QUEUE, ASYNC_POLICY, 'deadlines'), shard),
+  )
   const cursors = await keyspace.cql('SELECT data FROM KS.match_cursors WHERE shard IN ?', [shards])
   return cursors.filter((row) => parseReminder(row['data']).dueAtMs > atMs).length === SHARDS
 }

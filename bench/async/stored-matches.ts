@@ -1,10 +1,10 @@
 // Reads and writes matches directly, so that the proxy does not count these statements.
 import { randomUUID } from 'node:crypto'
 import { ASYNC_MATCH_TTL_MS } from '../../src/backend/matches/async/async-match.ts'
-import { deadlineTopic } from '../../src/backend/matches/async/async-reminders.ts'
 import type { RulesMatch } from '../../src/backend/matches/match.ts'
+import { ASYNC_POLICY } from '../../src/backend/matches/policy.ts'
 import type { MatchStore } from '../../src/backend/matches/ports.ts'
-import { addReminder } from '../../src/backend/matches/reminders/reminders.ts'
+import { addReminder, topicName } from '../../src/backend/matches/reminders/reminders.ts'
 import { withCassandraTransfer } from '../../src/backend/storage/cassandra/transfer/transfer-store.ts'
 import type { StoreRecord } from '../../src/backend/storage/transfer.ts'
 import { inTime, runtime } from '../../test/support/cassandra/keyspaces.ts'
@@ -71,7 +71,12 @@ async function toRecords({ version, ...match }: SleepingMatch): Promise<StoreRec
 
   const putEntry: MatchStore['putEntry'] = async (kind, partition, { key, value }) =>
     void records.push({ kind, partition, key, value, expiresAtMs })
-  const reminder = { topic: deadlineTopic(queue), matchId, version, dueAtMs: remindAtMs }
+  const reminder = {
+    topic: topicName(queue, ASYNC_POLICY, 'deadlines'),
+    matchId,
+    version,
+    dueAtMs: remindAtMs,
+  }
   await inTime(1_000, (deadline) => addReminder({ putEntry }, reminder, deadline))
   return records
 }

@@ -25,26 +25,18 @@ import { REMATCH_WINDOW_MS } from '../../src/backend/matches/lobbies/rematch.ts'
 import { MAX_EVENT_LOG_BYTES, MAX_LOG_BYTES } from '../../src/backend/matches/log/match-log.ts'
 import * as match from '../../src/backend/matches/match-config.ts'
 import { SAVES_PER_SECOND, UPDATES_PER_SECOND } from '../../src/backend/matches/match-state.ts'
+import { ASYNC_POLICY, LIVE_POLICY } from '../../src/backend/matches/policy.ts'
 import { ENTRY_TTL_MS, ROW_TTL_MS } from '../../src/backend/matches/ports.ts'
 import { MAX_MEMBERS } from '../../src/backend/matches/roster.ts'
 import { MAX_FAILOVER_PAUSE_MS } from '../../src/backend/matches/rules/failover-pauses.ts'
 import { MAX_EXTENSION_MS } from '../../src/backend/matches/rules/match-clock.ts'
 import { MOVES_PER_SECOND } from '../../src/backend/matches/rules/moves.ts'
-import {
-  MAX_SUMMARY_BYTES,
-  MIN_ASYNC_TIMER_DELAY_MS,
-  MIN_TIMER_DELAY_MS,
-} from '../../src/backend/matches/rules/reduce.ts'
+import { MAX_SUMMARY_BYTES } from '../../src/backend/matches/rules/reduce.ts'
 import * as budget from '../../src/backend/matches/rules/time-budget.ts'
-import { MAX_FAILURE_MS } from '../../src/backend/matches/rules/timer-failure.ts'
-import {
-  MAX_ASYNC_TASKS,
-  MAX_LIVE_TASKS,
-  TASK_TIMEOUT_MS,
-} from '../../src/backend/matches/tasks/task-runner.ts'
+import { TASK_TIMEOUT_MS } from '../../src/backend/matches/tasks/task-runner.ts'
 import * as task from '../../src/backend/matches/tasks/task.ts'
 import { MAX_SPECTATED_MATCHES } from '../../src/backend/matches/spectators/spectator-cache.ts'
-import { DELIVERY_TIMEOUT_MS, GIVE_UP_AFTER_MS } from '../../src/backend/matches/webhooks/result-schedule.ts'
+import { DELIVERY_TIMEOUT_MS, GIVE_UP_AFTER_MS } from '../../src/backend/matches/webhooks/retries.ts'
 import { MAX_QUEUED_PER_PLAYER } from '../../src/backend/matches/writes/limits.ts'
 import { MAX_ENDED_MATCHES } from '../../src/backend/matchmaking/match-list.ts'
 import { MAX_OFFERS_PER_QUEUE } from '../../src/backend/matchmaking/matchmaker.ts'
@@ -298,10 +290,14 @@ const SUBJECTS: readonly Subject[] = [
     rows: [
       [
         'Shortest timer',
-        `${time(MIN_TIMER_DELAY_MS)}, or ${time(MIN_ASYNC_TIMER_DELAY_MS)} in an asynchronous match`,
+        `${time(LIVE_POLICY.minTimerDelayMs)}, or ${time(ASYNC_POLICY.minTimerDelayMs)} in an asynchronous match`,
         'The timer is postponed.',
       ],
-      ["A live match's timer that keeps failing", time(MAX_FAILURE_MS), 'The match ends as `rules_failed`.'],
+      [
+        "A live match's timer that keeps failing",
+        time(LIVE_POLICY.timerFailure.maxMs),
+        'The match ends as `rules_failed`.',
+      ],
       ["Pause while a member's server fails over", time(MAX_FAILOVER_PAUSE_MS), "The match's clock resumes."],
       ['Time that pauses add to `max_minutes`', time(MAX_EXTENSION_MS), 'The match ends as `expired`.'],
       [
@@ -329,7 +325,7 @@ const SUBJECTS: readonly Subject[] = [
       ["Tasks since a player's last move", count(task.MAX_TASKS_WITHOUT_MOVE), 'The task waits for a move.'],
       [
         'Calls of `onTask` at once on one server',
-        `${MAX_LIVE_TASKS} for live matches, and ${MAX_ASYNC_TASKS} for each asynchronous queue`,
+        `${LIVE_POLICY.tasks.max} for live matches, and ${ASYNC_POLICY.tasks.max} for each asynchronous queue`,
         'The others wait in turn.',
       ],
     ],

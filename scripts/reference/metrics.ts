@@ -24,7 +24,7 @@ export function metrics(): string {
     breakersOpen: unread,
   })
   server.matches.observe([], unread)
-  server.matches.observeDeadlines([], unread)
+  server.matches.observeDeadlines([])
 
   const listed = registry
     .list()

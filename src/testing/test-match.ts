@@ -1,5 +1,4 @@
 import { MAX_DURATION_MS, MAX_IDLE_MS } from '../backend/matches/async/async-match.ts'
-import { MIN_AHEAD_MS } from '../backend/matches/async/async-reminders.ts'
 import { MatchRejectedError, RulesRejectedError } from '../backend/matches/errors.ts'
 import { draftMatch, expireMatch, startWithRules } from '../backend/matches/life-cycle.ts'
 import {
@@ -19,6 +18,7 @@ import {
   acceptsBackfill,
 } from '../backend/matches/match.ts'
 import { awayUserIds, changePresence, type PresenceChange } from '../backend/matches/presence/presence.ts'
+import { MIN_AHEAD_MS } from '../backend/matches/reminders/reminders.ts'
 import {
   currentMembers,
   currentTurn,

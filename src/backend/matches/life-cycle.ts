@@ -1,4 +1,3 @@
-import { MAX_IDLE_MS } from './async/async-match.ts'
 import type { MatchConfig } from './match-config.ts'
 import {
   currentEpoch,
@@ -26,6 +25,7 @@ import {
   type VoidMatch,
   type Wait,
 } from './match.ts'
+import { policyOf } from './policy.ts'
 
 // Every change of a match's status is in this file. docs/understand/architecture.md has the diagram.
 
@@ -235,7 +235,7 @@ function groupKey({ userId, partyKey }: Member): string {
 function startFields(match: MatchDraft | LobbyMatch, config: MatchConfig, nowMs: number): MatchFields {
   return {
     ...keptFields(match),
-    expiresAtMs: nowMs + (match.isAsync ? MAX_IDLE_MS : config.maxDurationMs),
+    expiresAtMs: nowMs + (policyOf(match).maxIdleMs ?? config.maxDurationMs),
     webhook: config.webhook === undefined ? undefined : 'pending',
     lobby: match.lobby && { ...match.lobby, startError: undefined },
   }

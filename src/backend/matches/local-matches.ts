@@ -36,7 +36,7 @@ export class LocalMatches {
     )
   }
 
-  /** Call this when the server has stopped, and whenever something has changed that any schedule can depend on. */
+  /** Call this when the server has stopped, and whenever something has changed that any match's next action can depend on. */
   updateAll(): void {
     for (const match of this.#matches.values()) runGuarded(this.#deps.runtime, () => match.update())
   }

@@ -135,7 +135,7 @@ export interface RulesMatch extends RunningFields {
   readonly task?: PendingTask | undefined
   /** How many tasks have been given to a runner since the last accepted move. */
   readonly taskRunCount?: number
-  /** The wall times at which the most recent runs of tasks start. */
+  /** The wall times at which the most recent attempts at tasks start. */
   readonly taskStartsMs?: readonly number[]
 }
 
@@ -147,7 +147,7 @@ export interface PendingTask {
   readonly createdAtMs: number
   /** How many times the task has been given to a runner. */
   readonly attempt: number
-  /** The latest attempt. Absent while the task waits for a move, because the match has used up its runs. */
+  /** Who makes the latest attempt, and when. Absent while the task waits for a move, because the match has used up its tasks. */
   readonly run?: TaskAssignment | undefined
 }
 

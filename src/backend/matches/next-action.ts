@@ -1,7 +1,9 @@
 import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { isActive, isRunningOnGameServer, isRunningWithRules, type Match } from './match.ts'
+import { policyOf } from './policy.ts'
 import { connectedMembers } from './presence/presence.ts'
 import type { MatchRouter } from './routing/match-router.ts'
+import { earliest, schedule } from './schedule.ts'
 import { takeoverAtMs, type TakeoverDeps } from './tasks/task.ts'
 import { TIMER_GRACE_MS } from './writes/catch-up.ts'
 
@@ -11,12 +13,10 @@ const BACKUP_TIMER_MS = 900
 const NEAR_TIMER_MS = 3_000
 /** After this long, the leases show whether a member has switched servers because of a failure. */
 const RECENT_SWITCH_MS = 6_000
-/** The poll interval of a lobby, and of a match that offers seats or whose rows may not reach this server. */
-const ACTIVE_POLL_MS = 2_000
 const ROUTED_POLL_MS = 10_000
 const RUNNER_POLL_MS = 10_000
-/** For a match that rarely changes, because a game server runs it or because it is asynchronous. */
-export const SLOW_POLL_MS = 30_000
+/** A match that a game server runs rarely changes. */
+const HOSTED_POLL_MS = 30_000
 /** A match stays open for this long after its last use, so that its limits on writes and messages still apply. */
 export const LINGER_MS = 2_000
 
@@ -50,28 +50,30 @@ export interface LocalState {
   readonly notBeforeMs: Readonly<Partial<Record<Action, number>>>
 }
 
-export interface ScheduleDeps extends TakeoverDeps {
+export interface NextActionDeps extends TakeoverDeps {
   readonly peers: Pick<PeerMonitor, 'isGone' | 'isSurging'>
   readonly router: Pick<MatchRouter, 'isRoutedHere'>
 }
 
 /** Returns what this server does next for a match, and when. It changes nothing, so it can run after any event. */
 export function nextAction(
-  deps: ScheduleDeps,
+  deps: NextActionDeps,
   row: Match | undefined,
   local: LocalState,
 ): { readonly action: Action; readonly atMs: number } {
   const { nowMs, wallNowMs, isFollowed, presenceCheckAtMs } = local
   const followed = isFollowed && row && isActive(row) ? row : undefined
-  const timerDelayMs = followed && isRunningWithRules(followed) ? deps.clock.timerDelayMs(followed) : Infinity
+  const deadlines = followed && schedule(deps.clock, followed, wallNowMs).deadlines
   // A runner that does not follow the match gets no rows, so only a poll shows that its task was canceled.
   const runnerPollAtMs =
     local.runsTask && !deps.peers.isSurging ? local.confirmedAtMs + RUNNER_POLL_MS : Infinity
   const isNeeded = isFollowed || local.isInUse || presenceCheckAtMs < Infinity
 
   const dueAtMs: Record<Action, number> = {
-    catchUp: followed ? nowMs + catchUpDelayMs(deps, followed, timerDelayMs, wallNowMs) : Infinity,
-    pingServers: followed ? nowMs + pingDelayMs(deps, followed, timerDelayMs, wallNowMs) : Infinity,
+    catchUp: deadlines ? nowMs + catchUpDelayMs(deps, followed, deadlines, wallNowMs) : Infinity,
+    pingServers: deadlines
+      ? nowMs + pingDelayMs(deps, followed, deadlines.timer - wallNowMs, wallNowMs)
+      : Infinity,
     checkPresence: presenceCheckAtMs,
     poll: followed ? pollTimeMs(deps, followed, local) : runnerPollAtMs,
     close: isNeeded ? Infinity : local.usedAtMs + LINGER_MS,
@@ -85,17 +87,21 @@ export function nextAction(
 }
 
 /** The server of the first connected member goes first, so that a timer normally costs one write. */
-function catchUpDelayMs(deps: ScheduleDeps, row: Match, timerDelayMs: number, wallNowMs: number): number {
+function catchUpDelayMs(
+  deps: NextActionDeps,
+  row: Match,
+  deadlines: { readonly task: number },
+  wallNowMs: number,
+): number {
   const { runId, clock, peers } = deps
   const first = connectedMembers(row).find(({ server }) => !peers.isGone(server))
   const lateMs = !first || first.server === runId ? TIMER_GRACE_MS : BACKUP_TIMER_MS
-  const takeoverDelayMs = takeoverAtMs(deps, row, wallNowMs) - wallNowMs
-  const deadlineDelayMs = Math.min(timerDelayMs, takeoverDelayMs, row.expiresAtMs - wallNowMs)
-  return Math.min(deadlineDelayMs + lateMs, clock.saveDelayMs(row, wallNowMs))
+  const dueAtMs = earliest({ ...deadlines, task: takeoverAtMs(deps, row, deadlines.task) })
+  return Math.min(dueAtMs + lateMs - wallNowMs, clock.saveDelayMs(row, wallNowMs))
 }
 
 /** Servers are pinged only when a failure would cost a turn, or is likely because a member has switched servers. */
-function pingDelayMs({ runId }: ScheduleDeps, row: Match, timerDelayMs: number, wallNowMs: number): number {
+function pingDelayMs({ runId }: NextActionDeps, row: Match, timerDelayMs: number, wallNowMs: number): number {
   const members = isRunningWithRules(row) ? connectedMembers(row) : []
   const hasSwitched = members.some(
     ({ previousConnection, connectedAtMs = 0 }) =>
@@ -108,14 +114,14 @@ function pingDelayMs({ runId }: ScheduleDeps, row: Match, timerDelayMs: number, 
   return isWatched ? timerDelayMs - NEAR_TIMER_MS : Infinity
 }
 
-function pollTimeMs({ peers, router }: ScheduleDeps, row: Match, local: LocalState): number {
+function pollTimeMs({ peers, router }: NextActionDeps, row: Match, local: LocalState): number {
   const { nowMs, confirmedAtMs, isStale, offersSeats } = local
   if (isStale) return nowMs
   // Polls of the stalled matches would keep the store overloaded.
   if (peers.isSurging && isRunningWithRules(row)) return Infinity
 
-  if (row.isAsync) return confirmedAtMs + SLOW_POLL_MS
-  if (row.status !== 'running' || offersSeats) return confirmedAtMs + ACTIVE_POLL_MS
-  if (isRunningOnGameServer(row)) return confirmedAtMs + SLOW_POLL_MS
-  return confirmedAtMs + (router.isRoutedHere(row) ? ROUTED_POLL_MS : ACTIVE_POLL_MS)
+  const { minPollMs } = policyOf(row)
+  if (row.status !== 'running' || offersSeats) return confirmedAtMs + minPollMs
+  if (isRunningOnGameServer(row)) return confirmedAtMs + HOSTED_POLL_MS
+  return confirmedAtMs + (router.isRoutedHere(row) ? ROUTED_POLL_MS : minPollMs)
 }

@@ -121,7 +121,7 @@ export type AllocatorOutcome = 'ok' | 'timeout' | 'error' | Exclude<Allocation['
 
 export type DeliveryOutcome = 'delivered' | 'failed' | 'overdue' | 'dropped'
 
-/** How one run of a task ended. */
+/** How one attempt at a task ended. */
 export type TaskOutcome = (typeof TASK_OUTCOMES)[number]
 export const TASK_OUTCOMES = ['answered', 'canceled', 'error', 'timeout', 'rejected', 'no_hook'] as const
 
@@ -174,7 +174,7 @@ export interface MatchMetrics {
   webhookSent(queue: string, outcome: DeliveryOutcome): void
   turnSent(queue: string, outcome: DeliveryOutcome): void
   /** Registers a gauge for how far this server's sweep of each asynchronous queue's deadlines is behind. */
-  observeDeadlines(queues: readonly string[], delayMs: (queue: string) => number): void
+  observeDeadlines(sweeps: readonly { topic: { queue: string }; delayMs: number }[]): void
   rulesFailed(queue: string, reason: 'error' | 'timeout' | 'throttled'): void
   taskFinished(queue: string, outcome: TaskOutcome): void
   taskStuck(queue: string, outcome: TaskOutcome): void

@@ -22,8 +22,8 @@ import { QueueRules, RulesFailedError } from './rules/queue-rules.ts'
 import { reduce } from './rules/reduce.ts'
 import type { RulesRunner } from './rules/rules-runner.ts'
 import { TIMEOUT_MS } from './rules/time-budget.ts'
-import { failureOutcome } from './webhooks/result-schedule.ts'
-import { isUndelivered } from './webhooks/result-sender.ts'
+import { isUndelivered } from './schedule.ts'
+import { failureOutcome } from './webhooks/retries.ts'
 
 export const MAX_CHECKED_PER_QUEUE = 200
 const MAX_PROBLEMS_PER_QUEUE = 10

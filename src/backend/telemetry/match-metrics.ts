@@ -84,15 +84,15 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
       void waitingForCapacity.set(queue, (waitingForCapacity.get(queue) ?? 0) + change),
     webhookSent: (queue, outcome) => webhooks.inc({ ...label(queue), outcome }),
     turnSent: (queue, outcome) => turns.inc({ ...label(queue), outcome }),
-    observeDeadlines(names, delayMs) {
+    observeDeadlines(sweeps) {
       gauges(
         'deadline_delay_seconds',
-        'How far this server is behind in checking the deadlines of asynchronous matches. Up to about 13 seconds is normal.',
+        'How far this server is behind in checking the deadlines of the matches that no server follows. Up to about 13 seconds is normal.',
         'queue',
-        () => names.map((queue) => [queue, delayMs(queue) / 1000] as const),
+        () => sweeps.map(({ topic, delayMs }) => [topic.queue, delayMs / 1000] as const),
       )
-      for (const queue of names)
-        for (const outcome of ['overdue', 'dropped']) turns.inc({ queue, outcome }, 0)
+      for (const { topic } of sweeps)
+        for (const outcome of ['overdue', 'dropped']) turns.inc({ queue: topic.queue, outcome }, 0)
     },
     rulesFailed: (queue, reason) => rulesFailures.inc({ ...label(queue), reason }),
     taskFinished: (queue, outcome) => taskRuns.inc({ ...label(queue), outcome }),

@@ -8,14 +8,13 @@ import { TokenStore } from '../../../src/backend/auth/token-store.ts'
 import { readQueueFile } from '../../../src/backend/config/queue-file.ts'
 import { variables } from '../../../src/backend/config/variables.ts'
 import { BUSY_MESSAGE, CLOSE } from '../../../src/backend/live/protocol.ts'
-import { deadlineTopic, notificationTopic } from '../../../src/backend/matches/async/async-reminders.ts'
 import { joinToken, serverToken } from '../../../src/backend/matches/hosting/tokens.ts'
 import { createCode, lobbyMatchId } from '../../../src/backend/matches/lobbies/codes.ts'
 import { rematchId } from '../../../src/backend/matches/lobbies/rematch.ts'
-import { addReminder } from '../../../src/backend/matches/reminders/reminders.ts'
-import { timerTopic } from '../../../src/backend/matches/reminders/timer-reminders.ts'
+import { ASYNC_POLICY, LIVE_POLICY } from '../../../src/backend/matches/policy.ts'
+import { addReminder, topicName } from '../../../src/backend/matches/reminders/reminders.ts'
 import { drawRandom } from '../../../src/backend/matches/rules/calls.ts'
-import { nextRetryMs } from '../../../src/backend/matches/webhooks/result-schedule.ts'
+import { nextRetryMs } from '../../../src/backend/matches/webhooks/retries.ts'
 import { selectMatcher } from '../../../src/backend/matchmaking/offers.ts'
 import { toParty } from '../../../src/backend/matchmaking/ticket.ts'
 import { poolKey } from '../../../src/backend/matchmaking/waiting-lobby.ts'
@@ -116,7 +115,11 @@ async function partitions() {
     ranking: NAMES.map(shardFor),
     activeSessions: NAMES.map((sessionId) => bucketFor({ sessionId, region: 'eu', startedAtMs: NOW_MS })),
     reminders,
-    reminderTopics: [timerTopic('duel'), deadlineTopic('duel'), notificationTopic('duel')],
+    reminderTopics: [
+      topicName('duel', LIVE_POLICY, 'deadlines'),
+      topicName('duel', ASYNC_POLICY, 'deadlines'),
+      topicName('duel', ASYNC_POLICY, 'webhooks'),
+    ],
     webhookRetry: nextRetryMs(ID, NOW_MS, NOW_MS + 60_000),
   }
 }

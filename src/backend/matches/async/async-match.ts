@@ -1,6 +1,7 @@
 // An asynchronous match lasts for weeks, and no server follows it unless a member has it open. This file has its limits.
-// `async-reminders.ts` wakes it up, `downtime.ts` keeps its clock, and `match-watchers.ts` delivers its changes.
+// `../policy.ts` compares it with a live match, `downtime.ts` keeps its clock, and `match-watchers.ts` delivers its changes.
 import type { RulesMatch } from '../match.ts'
+import { nextVersion } from '../versioned-rows.ts'
 
 const DAY_MS = 24 * 3_600_000
 
@@ -32,4 +33,9 @@ export function postponeExpiry(match: RulesMatch): RulesMatch {
   const { startedAtMs, clock } = match
   const latestMs = startedAtMs + Math.min(clock.pausedMs, MAX_EXTENSION_MS) + MAX_DURATION_MS
   return { ...match, expiresAtMs: Math.min(clock.settledAtMs + MAX_IDLE_MS, latestMs) }
+}
+
+/** Records that the next write opens a turn, which makes a notification due. */
+export function openTurn(match: RulesMatch, nowMs: number): RulesMatch {
+  return match.isAsync ? { ...match, openTurn: { version: nextVersion(match), atMs: nowMs } } : match
 }

@@ -3,6 +3,7 @@ import { jittered } from '../../../base/rng.ts'
 import { type Deadline, every, type Runtime } from '../../../base/runtime-port.ts'
 import { MIN_UPTIME_MS } from '../../regions/outages/outages.ts'
 import type { BackgroundWork } from '../background-work.ts'
+import type { MatchConfigs } from '../match-config.ts'
 import type { MatchStore } from '../ports.ts'
 import { readRow, tryWriteRow, type Versioned } from '../versioned-rows.ts'
 import { LONG_TTL_MS } from './async-match.ts'
@@ -20,6 +21,7 @@ export interface DowntimeRow extends Versioned {
 }
 
 export interface DowntimeDeps {
+  readonly queues: MatchConfigs
   readonly store: MatchStore
   readonly background: BackgroundWork
   readonly runtime: Runtime
@@ -38,6 +40,10 @@ export class Downtime {
 
   constructor(deps: DowntimeDeps) {
     this.#deps = deps
+  }
+
+  get isNeeded(): boolean {
+    return this.#deps.queues.values().some(({ isAsync }) => isAsync)
   }
 
   /** Undefined until the row has been read. */
@@ -59,6 +65,12 @@ export class Downtime {
 
     if (runtime.monotonicNowMs() >= this.#renewedAtMs + MIN_RETRY_MS) void this.renew()
     return false
+  }
+
+  /** Throws if the downtime applies to the queue's matches, and `totalMs` may lack a gap. */
+  checkCurrent(queue: string): void {
+    if (this.#deps.queues.get(queue)?.isAsync && !this.ensureCurrent())
+      throw new OverloadedError("this server's copy of the cluster's downtime is out of date")
   }
 
   /** Makes one attempt, which concurrent callers share. Never rejects. */
@@ -85,10 +97,6 @@ export class Downtime {
     const write = { table: 'match_values', key: DOWNTIME_KEY, previous, next, ttlMs: LONG_TTL_MS } as const
     this.#row = next === previous ? next : ((await tryWriteRow(store, write, deadline)) ?? (await read()))
   }
-}
-
-export function staleDowntime(): OverloadedError {
-  return new OverloadedError("this server's copy of the cluster's downtime is out of date")
 }
 
 function isIntact(row: DowntimeRow | undefined): boolean {

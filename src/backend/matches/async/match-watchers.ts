@@ -6,7 +6,7 @@ import { TokenBuckets } from '../../../base/token-buckets.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { isVisible, type Match } from '../match.ts'
-import { SLOW_POLL_MS } from '../next-action.ts'
+import { ASYNC_POLICY } from '../policy.ts'
 import type { MatchFeed } from '../ports.ts'
 import { hasOpenSeat, isNonmember } from '../roster.ts'
 import { MAX_OPEN_SEATS } from './async-match.ts'
@@ -151,7 +151,9 @@ export class MatchWatchers {
     const { runtime } = this.#deps
     watch.pollAlarm ??= new Alarm(runtime, () => this.#pollNext(userId, watch))
     const polled = [...watch.opened.values()].filter(({ isPolled }) => isPolled).length
-    watch.pollAlarm.wakeBy(runtime.monotonicNowMs() + Math.max(SHARED_POLL_MS, SLOW_POLL_MS / polled))
+    watch.pollAlarm.wakeBy(
+      runtime.monotonicNowMs() + Math.max(SHARED_POLL_MS, ASYNC_POLICY.minPollMs / polled),
+    )
   }
 
   #pollNext(userId: string, watch: Watch): void {

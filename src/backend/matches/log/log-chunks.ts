@@ -3,8 +3,8 @@
 import { recordName } from '../../../base/discards.ts'
 import { tryParseJson } from '../../../base/exact-json.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'
-import { LONG_TTL_MS } from '../async/async-match.ts'
 import type { LogEntry, Match, MatchLog } from '../match.ts'
+import { policyOf } from '../policy.ts'
 import type { Entry, MatchStore } from '../ports.ts'
 import type { RowReader } from '../versioned-rows.ts'
 import { type LogRange, MAX_TAIL_BYTES, readTail } from './match-log.ts'
@@ -20,12 +20,12 @@ export function hasFullTail(match: Match): match is Match & { readonly log: Matc
 /** Stores the tail of the committed row `previous`, and returns its successor `next` without that part of the tail. */
 export async function storeTail(
   store: MatchStore,
-  { matchId, isAsync, log: stored }: Match & { readonly log: MatchLog },
+  { matchId, log: stored }: Match & { readonly log: MatchLog },
   next: Match,
   deadline: Deadline,
 ): Promise<Match> {
   const chunk = { key: chunkKey(stored.chunkEnds.length), value: JSON.stringify(stored.tail) }
-  await store.putEntry('match_log', matchId, { ...chunk, ttlMs: isAsync && LONG_TTL_MS }, deadline)
+  await store.putEntry('match_log', matchId, { ...chunk, ttlMs: policyOf(next).ttlMs?.log }, deadline)
 
   const { log = stored } = next
   return {

@@ -2,6 +2,7 @@ import { recordName, type ReportDiscard } from '../../../base/discards.ts'
 import { errorMessage, OperatingError } from '../../../base/errors.ts'
 import { between, jittered } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
+import { MAX_CLOCK_SKEW_MS } from '../../regions/health/clock-check.ts'
 import { LONG_TTL_MS } from '../async/async-match.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import { UnsupportedRowError } from '../errors.ts'
@@ -16,9 +17,14 @@ import {
   reminderPartition,
   shardName,
   SHARDS,
+  type Topic,
 } from './reminders.ts'
 
 const INTERVAL_MS = 5_000
+/** How far the sweep stays behind the clock, in case a writer's clock is behind. */
+const LAG_MS = MAX_CLOCK_SKEW_MS
+/** How many of a shard's reminders are checked at a time. More deadlines would end so many matches at once that they delay moves. */
+const PAGE_SIZES = { deadlines: 20, webhooks: 100 }
 /** While no reminders are due, the cursor is saved only this often. */
 const IDLE_SAVE_INTERVAL_MS = 60_000
 /** A shard that has no cursor yet starts this far in the past, because an outage may have delayed its first sweep. */
@@ -28,20 +34,9 @@ const RESET_LOOKBACK_MS = 3_600_000
 /** How long a reminder waits for a newer server or a fix, if this version cannot handle its match. The match's TTL ends the retries. */
 const POSTPONE_MS = 2 * 60_000
 
-export interface ReminderHandler {
-  readonly topics: readonly string[]
-  /** The sweep stays this far behind the clock, so that it does not pass a reminder that is still being written. */
-  readonly lagMs: number
-  /** How many of a shard's reminders are checked at a time. */
-  readonly pageSize: number
-  /** If set, a reminder is rewritten with this TTL after its check. */
-  readonly handledTtlMs?: number
-  /** Does the work that is due, and stores another reminder if any remains. Safe to repeat. */
-  check(reminder: DueReminder): Promise<void>
-}
-
 export interface ReminderSweepDeps {
-  readonly handler: ReminderHandler
+  readonly topic: Topic
+  readonly handle: (reminder: DueReminder) => Promise<void>
   readonly store: MatchStore
   /** Returns whether this server sweeps the shard. If two servers sweep it, matches are only checked twice. */
   readonly isAssigned: (shard: string) => boolean
@@ -50,7 +45,7 @@ export interface ReminderSweepDeps {
   readonly runtime: Runtime
 }
 
-/** Follows a handler's reminders. The stored cursor passes a reminder only after its check has succeeded, so no crash can lose one. */
+/** Follows a topic's reminders. The stored cursor passes a reminder only after its check has succeeded, so no crash can lose one. */
 export class ReminderSweep {
   readonly #deps: ReminderSweepDeps
   /** The time up to which each of this server's shards has been checked. */
@@ -60,18 +55,19 @@ export class ReminderSweep {
     this.#deps = deps
   }
 
-  start(): void {
-    const { handler, background } = this.#deps
-    for (const topic of handler.topics)
-      for (let shard = 0; shard < SHARDS; shard++)
-        void background.run(() => this.#followWhileAssigned(shardName(topic, shard)))
+  get topic(): Topic {
+    return this.#deps.topic
   }
 
-  /** Returns how far this server's slowest shard of the topic is behind the clock. */
-  delayMs(topic: string): number {
-    const nowMs = this.#nowMs()
-    const shards = Array.from({ length: SHARDS }, (_, shard) => shardName(topic, shard))
-    return Math.max(...shards.map((shard) => nowMs - (this.#checkedUntilMs.get(shard) ?? nowMs)))
+  start(): void {
+    const { topic, background } = this.#deps
+    for (let shard = 0; shard < SHARDS; shard++)
+      void background.run(() => this.#followWhileAssigned(shardName(topic.name, shard)))
+  }
+
+  /** How far this server's slowest shard is behind the clock. */
+  get delayMs(): number {
+    return Math.max(0, this.#nowMs() - Math.min(...this.#checkedUntilMs.values()))
   }
 
   async #followWhileAssigned(shard: string): Promise<void> {
@@ -84,7 +80,7 @@ export class ReminderSweep {
 
   /** Returns when the shard is reassigned or another server moves its cursor. */
   async #follow(shard: string): Promise<void> {
-    const { handler, store, isAssigned, background } = this.#deps
+    const { store, isAssigned, background } = this.#deps
     let saved = await background.withTimeout('normal', (deadline) =>
       store.read('match_cursors', shard, 'serial', deadline),
     )
@@ -96,7 +92,7 @@ export class ReminderSweep {
     let cursor = saved && isValid ? saved.data : reminderKey(Math.max(0, nowMs - lookbackMs))
     while (isAssigned(shard) && !background.stopped.aborted) {
       this.#checkedUntilMs.set(shard, parseReminder(cursor).dueAtMs)
-      const end = reminderKey(Math.max(0, this.#nowMs() - handler.lagMs))
+      const end = reminderKey(Math.max(0, this.#nowMs() - LAG_MS))
       const { due, next } = await this.#readPage(shard, cursor, end)
       if (!(await this.#checkAll(shard, due))) return
       cursor = next
@@ -116,11 +112,12 @@ export class ReminderSweep {
 
   /** Returns the next reminders between `cursor` and `end`, and the cursor that follows them. */
   async #readPage(shard: string, cursor: string, end: string): Promise<{ due: string[]; next: string }> {
-    const { handler, store, reportDiscard, background } = this.#deps
+    const { topic, store, reportDiscard, background } = this.#deps
+    const pageSize = PAGE_SIZES[topic.kind]
     const partition = reminderPartition(shard, cursor)
     // With low priority, the reminders for results would wait behind the checks of timers.
     const entries = await background.withTimeout('normal', (deadline) =>
-      store.listEntries('match_reminders', partition, cursor, handler.pageSize, deadline),
+      store.listEntries('match_reminders', partition, cursor, pageSize, deadline),
     )
     const keys = entries.map(({ key }) => key).filter((key) => key < end)
     const due = keys.filter(isReminderKey)
@@ -130,7 +127,7 @@ export class ReminderSweep {
 
     const nextBucket = reminderKey((Math.floor(parseReminder(cursor).dueAtMs / BUCKET_MS) + 1) * BUCKET_MS)
     const limit = end < nextBucket ? end : nextBucket
-    const lastOfFullPage = keys.length === handler.pageSize ? due.at(-1) : undefined
+    const lastOfFullPage = keys.length === pageSize ? due.at(-1) : undefined
     return { due, next: lastOfFullPage ?? (limit > cursor ? limit : cursor) }
   }
 
@@ -147,9 +144,9 @@ export class ReminderSweep {
 
   /** A match that is unreadable, or that triggers a bug, must neither block its shard nor lose its reminder. */
   async #check(shard: string, reminder: DueReminder): Promise<void> {
-    const { handler, store, reportDiscard, background, runtime } = this.#deps
+    const { handle, store, reportDiscard, background, runtime } = this.#deps
     try {
-      await handler.check(reminder)
+      await handle(reminder)
       await this.#shortenTtl(shard, reminder)
     } catch (error) {
       if (!(error instanceof OperatingError))
@@ -171,8 +168,8 @@ export class ReminderSweep {
    * this one expires. That is harmless, because the sweep has already passed it.
    */
   async #shortenTtl(shard: string, reminder: DueReminder): Promise<void> {
-    const { handler, store, background } = this.#deps
-    const { handledTtlMs } = handler
+    const { topic, store, background } = this.#deps
+    const { handledTtlMs } = topic
     if (handledTtlMs === undefined) return
 
     await background.run(() =>

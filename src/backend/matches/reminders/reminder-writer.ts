@@ -5,10 +5,8 @@ import { type Deadline, every, type Runtime, withDeadline } from '../../../base/
 import { Semaphore } from '../../../base/semaphore.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import type { MatchStore } from '../ports.ts'
-import { addReminder, type Reminder } from './reminders.ts'
+import { addReminder, MIN_AHEAD_MS, type Reminder } from './reminders.ts'
 
-/** Keeps a reminder ahead of the sweep, and limits the work that a repeating timer causes. */
-const MIN_AHEAD_MS = 10_000
 export const MAX_WRITES_IN_FLIGHT = 32
 /** Limits both the queue and the list of stored reminders. */
 const MAX_MATCHES = 50_000
@@ -27,7 +25,7 @@ export interface ReminderWriterDeps {
   readonly log: Logger
 }
 
-/** Stores the reminders for timers. After a mass disconnect, they wait here, so that they do not crowd out moves. */
+/** Stores the reminders for the deadlines of live matches. After a mass disconnect, they wait here, so that they do not crowd out moves. */
 export class ReminderWriter {
   readonly #deps: ReminderWriterDeps
   readonly #queued = new Map<string, Reminder>()

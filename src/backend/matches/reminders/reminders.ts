@@ -1,24 +1,62 @@
 import { fnv1a } from '../../../base/rng.ts'
-import type { Deadline } from '../../../base/runtime-port.ts'
+import type { Deadline, Priority } from '../../../base/runtime-port.ts'
+import type { MatchConfig } from '../match-config.ts'
+import { type MatchPolicy, policyOf } from '../policy.ts'
 import type { MatchStore } from '../ports.ts'
 
 /** Each topic has its own shards, so that a backlog in one does not delay the others. Stored keys depend on both numbers. */
 export const SHARDS = 4
 export const BUCKET_MS = 3_600_000
+/** Keeps a reminder ahead of the sweep, and limits the work that a repeating timer causes. */
+export const MIN_AHEAD_MS = 10_000
 
 const TIME_DIGITS = 15
 
+/** A queue has one topic for each part of the schedule, so that a slow receiver of webhooks delays no deadline. */
+export type TopicKind = 'deadlines' | 'webhooks'
+
+export interface Topic {
+  readonly name: string
+  readonly queue: string
+  readonly kind: TopicKind
+  readonly priority: Priority
+  /** If set, a reminder is rewritten with this TTL after its check. */
+  readonly handledTtlMs?: number | undefined
+}
+
 /** Makes a server check a match at a given wall time. */
 export interface Reminder {
-  /** A queue has one topic for its webhooks and one for its timers. */
   readonly topic: string
   readonly matchId: string
   readonly dueAtMs: number
-  /** In an asynchronous match, the version of the row whose write follows this reminder. */
+  /** The version of the row whose write follows this reminder, or 0 if that write needs no fence. */
   readonly version?: number
 }
 
 export type DueReminder = Required<Omit<Reminder, 'topic'>>
+
+export function topicName(queue: string, { topicSuffixes }: MatchPolicy, kind: TopicKind): string {
+  return queue + topicSuffixes[kind]
+}
+
+/** Returns the topics in which the queue's matches can have reminders. */
+export function topicsOf(queue: MatchConfig): Topic[] {
+  const policy = policyOf(queue)
+  const topics: Topic[] = []
+  const add = (kind: TopicKind, priority: Priority, handledTtlMs?: number) =>
+    topics.push({
+      name: topicName(queue.name, policy, kind),
+      queue: queue.name,
+      kind,
+      priority,
+      handledTtlMs,
+    })
+
+  if (queue.webhook !== undefined)
+    add('webhooks', policy.webhookPriority, policy.ttlMs?.handledWebhookReminder)
+  if (queue.rules) add('deadlines', 'low')
+  return topics
+}
 
 /** Keys sort by time, and a repeated reminder replaces itself. */
 export function reminderKey(dueAtMs: number, matchId = '', version = 0): string {

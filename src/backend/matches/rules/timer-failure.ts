@@ -3,12 +3,9 @@
 import { fnv1a } from '../../../base/rng.ts'
 import { closeMatch } from '../life-cycle.ts'
 import type { Match, RulesMatch, TimerFailure } from '../match.ts'
+import { policyOf } from '../policy.ts'
 
-/** The time that an operator has to roll back. An asynchronous match waits until it expires. */
-export const MAX_FAILURE_MS = 15 * 60_000
 const FIRST_RETRY_MS = 10_000
-const MAX_RETRY_MS = 40_000
-const MAX_ASYNC_RETRY_MS = 40 * 60_000
 
 /**
  * Pauses the match, or schedules the next retry if it is already paused. The retry is in the row, so that the servers share
@@ -18,7 +15,7 @@ export function failTimer(match: RulesMatch, eventAtMs: number, nowMs: number): 
   const failure = match.timerFailure ?? { sinceMs: nowMs, eventAtMs }
   const elapsedMs = nowMs - failure.sinceMs
   // Only an attempt that fails after the limit ends the match, so a rollback just before the limit is in time.
-  if (!match.isAsync && elapsedMs >= MAX_FAILURE_MS) return closeMatch(match, 'rules_failed', nowMs)
+  if (elapsedMs >= policyOf(match).timerFailure.maxMs) return closeMatch(match, 'rules_failed', nowMs)
 
   return { ...match, timerFailure: { ...failure, retryAtMs: nowMs + retryDelayMs(match, elapsedMs) } }
 }
@@ -31,7 +28,7 @@ export function matchAtFailure(match: RulesMatch, { eventAtMs }: TimerFailure): 
 }
 
 /** The jitter comes from the match ID, because a change must have the same outcome when it is repeated after a conflict. */
-function retryDelayMs({ matchId, isAsync }: RulesMatch, elapsedMs: number): number {
-  const delayMs = Math.min(Math.max(elapsedMs, FIRST_RETRY_MS), isAsync ? MAX_ASYNC_RETRY_MS : MAX_RETRY_MS)
-  return Math.round(delayMs * (1 + (fnv1a(matchId) % 500) / 1_000))
+function retryDelayMs(match: RulesMatch, elapsedMs: number): number {
+  const delayMs = Math.min(Math.max(elapsedMs, FIRST_RETRY_MS), policyOf(match).timerFailure.maxRetryMs)
+  return Math.round(delayMs * (1 + (fnv1a(match.matchId) % 500) / 1_000))
 }

@@ -10,6 +10,7 @@ import type { OutageMonitor } from '../../regions/outages/outage-monitor.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { isRunningWithRules, type Match, type PendingTask } from '../match.ts'
+import { policyOf } from '../policy.ts'
 import type { MatchMetrics, TaskOutcome } from '../ports.ts'
 import { describeThrown } from '../rules/calls.ts'
 import type { MatchClock } from '../rules/match-clock.ts'
@@ -18,22 +19,19 @@ import type { RulesEngine } from '../rules/rules-engine.ts'
 import type { RulesPlayer } from '../rules/rules.ts'
 import type { MatchChange, WritableMatch } from '../writes/queued-request.ts'
 import type { OnTask } from './on-task.ts'
-import { extendRun, pendingTask, serializeAnswer } from './task.ts'
+import { extendAttempt, pendingTask, serializeAnswer } from './task.ts'
 
 export const TASK_TIMEOUT_MS = 30_000
-export const MAX_LIVE_TASKS = 100
-/** One player can have 50 asynchronous matches. Their tasks wait here, so that they neither fill the hook's queue nor time out in it. */
-export const MAX_ASYNC_TASKS = 10
 /** After a longer wait for a slot, another server may have taken over, or could do so while the hook runs. */
 const LONG_WAIT_MS = 5_000
 const FIRST_WRITE_RETRY_MS = 500
 /** Shorter than the grace period after an outage, so that the answer lands before the match clock resumes. */
 const MAX_WRITE_RETRY_MS = 4_000
-/** These take about five minutes. No attempt is made, or counted, during an outage or while the rules are paused. */
-const MAX_WRITE_ATTEMPTS = 100
+/** These take about five minutes. No write is made, or counted, during an outage or while the rules are paused. */
+const MAX_WRITES = 100
 /** By this attempt, the players have waited for about ten minutes. */
 const STUCK_FROM_ATTEMPT = 5
-const MAX_REMEMBERED_RUNS = 20_000
+const MAX_REMEMBERED_ATTEMPTS = 20_000
 /** A broken hook fails in every match at once. The metric still counts the failures that are not logged. */
 const LOG_LIMITS = { burstUnits: 100, msPerUnit: 100 }
 
@@ -50,7 +48,7 @@ export interface TaskRunnerDeps {
 }
 
 /** This server's work on one task, from the wait for a slot until the answer is committed. */
-interface Run {
+interface Attempt {
   readonly match: WritableMatch & { update(): void }
   readonly canceled: AbortController
   /** The latest row in which the task was pending. */
@@ -75,12 +73,13 @@ class TaskFailedError extends Error {
 export class TaskRunner {
   readonly #deps: TaskRunnerDeps
   /** The keys are match IDs. */
-  readonly #runs = new Map<string, Run>()
-  /** Each match's last run, so that a read does not repeat it. The row still names this server if the run failed or the read is stale. */
-  readonly #endedRuns = new BoundedMap<string, { attemptKey: string; version: number }>(MAX_REMEMBERED_RUNS)
-  readonly #liveSlots = new Semaphore(MAX_LIVE_TASKS)
-  /** Each queue has its own, so that a hook that hangs in one queue does not stall the others. */
-  readonly #asyncSlots = new Map<string, Semaphore>()
+  readonly #attempts = new Map<string, Attempt>()
+  /** Each match's last attempt, so that a read does not repeat it. The row still names this server if the attempt failed or the read is stale. */
+  readonly #endedAttempts = new BoundedMap<string, { attemptKey: string; version: number }>(
+    MAX_REMEMBERED_ATTEMPTS,
+  )
+  /** The keys are the names of queues, or empty for the slots that queues share. */
+  readonly #slots = new Map<string, Semaphore>()
   readonly #hookDeadlines = new Set<Deadline>()
   readonly #logLines: TokenBuckets
 
@@ -96,16 +95,16 @@ export class TaskRunner {
 
   /** Returns true from the call of the hook until its answer is committed. */
   isRunning(matchId: string): boolean {
-    return this.#runs.get(matchId)?.hasCalledHook ?? false
+    return this.#attempts.get(matchId)?.hasCalledHook ?? false
   }
 
-  /** Starts or cancels a run to match the committed row. If one starts, returns a promise for its end, which never rejects. */
-  accept(match: Run['match'], row: Match): Promise<void> | undefined {
+  /** Starts or cancels an attempt to match the committed row. If one starts, returns a promise for its end, which never rejects. */
+  accept(match: Attempt['match'], row: Match): Promise<void> | undefined {
     const { runId, background } = this.#deps
     const task = pendingTask(row)
     const isAssignedHere = task?.run?.server === runId
 
-    const current = this.#runs.get(row.matchId)
+    const current = this.#attempts.get(row.matchId)
     // A call that has begun continues after a takeover, because the first answer wins.
     if (current && current.task.id === task?.id && (isAssignedHere || current.hasCalledHook)) {
       Object.assign(current, { row, task })
@@ -114,25 +113,25 @@ export class TaskRunner {
     if (current) this.#end(current)
 
     if (!isAssignedHere || background.stopped.aborted) return undefined
-    const ended = this.#endedRuns.get(row.matchId)
+    const ended = this.#endedAttempts.get(row.matchId)
     if (ended && (row.version < ended.version || attemptKey(task) === ended.attemptKey)) return undefined
 
     return this.#run({ match, row, task, canceled: new AbortController(), hasCalledHook: false })
   }
 
-  async #run(run: Run): Promise<void> {
+  async #run(attempt: Attempt): Promise<void> {
     const { rules, runtime, metrics } = this.#deps
-    const { signal } = run.canceled
-    const startAtMs = run.task.run?.startAtMs ?? 0
-    const { id, attempt } = run.task
-    const slots = this.#slotsFor(run.row)
-    this.#runs.set(run.row.matchId, run)
+    const { signal } = attempt.canceled
+    const startAtMs = attempt.task.run?.startAtMs ?? 0
+    const { id, attempt: number } = attempt.task
+    const slots = this.#slotsFor(attempt.row)
+    this.#attempts.set(attempt.row.matchId, attempt)
 
     const useSlot = async () => {
       if (runtime.wallNowMs() - startAtMs > LONG_WAIT_MS)
-        await this.#commit(run, (row, nowMs) => extendRun(this.#deps, row, attempt, nowMs))
+        await this.#commit(attempt, (row, nowMs) => extendAttempt(this.#deps, row, number, nowMs))
       signal.throwIfAborted()
-      return this.#callHook(run)
+      return this.#callHook(attempt)
     }
 
     try {
@@ -140,30 +139,32 @@ export class TaskRunner {
       await runtime.sleep(Math.max(0, startAtMs - runtime.wallNowMs()), signal)
       const answerJson = await slots.run(useSlot, { signal })
       let wasPending = false
-      await this.#commit(run, (row, nowMs) => {
+      await this.#commit(attempt, (row, nowMs) => {
         wasPending = pendingTask(row)?.id === id
         return rules.answer(row, id, answerJson, nowMs)
       })
-      metrics?.taskFinished(run.row.queue, wasPending ? 'answered' : 'canceled')
+      metrics?.taskFinished(attempt.row.queue, wasPending ? 'answered' : 'canceled')
     } catch (error) {
-      if (signal.aborted) metrics?.taskFinished(run.row.queue, 'canceled')
-      else this.#recordFailure(run, error)
+      if (signal.aborted) metrics?.taskFinished(attempt.row.queue, 'canceled')
+      else this.#recordFailure(attempt, error)
     } finally {
-      this.#end(run)
+      this.#end(attempt)
     }
   }
 
-  #slotsFor({ queue, isAsync }: Match): Semaphore {
-    if (!isAsync) return this.#liveSlots
-    const slots = this.#asyncSlots.get(queue) ?? new Semaphore(MAX_ASYNC_TASKS)
-    this.#asyncSlots.set(queue, slots)
+  /** Tasks wait here, so that they neither fill the hook's own queue nor time out in it. */
+  #slotsFor(row: Match): Semaphore {
+    const { max, per } = policyOf(row).tasks
+    const key = per === 'queue' ? row.queue : ''
+    const slots = this.#slots.get(key) ?? new Semaphore(max)
+    this.#slots.set(key, slots)
     return slots
   }
 
   /** A canceled call keeps its slot until it returns or times out, because the hook may ignore its signal. */
-  async #callHook(run: Run): Promise<string> {
+  async #callHook(attempt: Attempt): Promise<string> {
     const { onTask, runtime } = this.#deps
-    const { row, task, canceled } = run
+    const { row, task, canceled } = attempt
     if (!onTask) throw new TaskFailedError('no_hook', 'this server has no onTask hook; pass one to serve()')
 
     const deadline = runtime.deadline(TASK_TIMEOUT_MS)
@@ -174,8 +175,8 @@ export class TaskRunner {
     canceled.signal.addEventListener('abort', abort)
     deadline.onAbort(abort)
 
-    run.hasCalledHook = true
-    run.match.update()
+    attempt.hasCalledHook = true
+    attempt.match.update()
     try {
       const answer = onTask({
         id: task.id,
@@ -197,11 +198,11 @@ export class TaskRunner {
   }
 
   /** Retries while the store is unavailable or the rules are throttled or paused, so that the hook need not run again. */
-  async #commit({ match, canceled: { signal } }: Run, decide: MatchChange['decide']): Promise<void> {
+  async #commit({ match, canceled: { signal } }: Attempt, decide: MatchChange['decide']): Promise<void> {
     const { outageMonitor, background, runtime } = this.#deps
     const isPaused = () => match.row && isRunningWithRules(match.row) && match.row.timerFailure
 
-    for (let attempt = 1; ; attempt++) {
+    for (let writes = 1; ; writes++) {
       signal.throwIfAborted()
       try {
         await background.withTimeout('high', (deadline) =>
@@ -211,17 +212,17 @@ export class TaskRunner {
       } catch (error) {
         if (error instanceof MatchRejectedError && error.code === 'rules_failed' && !isPaused())
           throw new TaskFailedError('rejected', 'the rules failed or returned an error for the answer')
-        if (attempt === MAX_WRITE_ATTEMPTS)
+        if (writes === MAX_WRITES)
           throw new Error(`cannot update the match: ${errorMessage(error)}`, { cause: error })
       }
 
-      const delayMs = backoffMs(runtime.random('tasks'), attempt, FIRST_WRITE_RETRY_MS, MAX_WRITE_RETRY_MS)
+      const delayMs = backoffMs(runtime.random('tasks'), writes, FIRST_WRITE_RETRY_MS, MAX_WRITE_RETRY_MS)
       do await runtime.sleep(delayMs, signal)
       while ((outageMonitor.isInOutage || isPaused()) && !signal.aborted)
     }
   }
 
-  #recordFailure({ row: { matchId, queue }, task }: Run, error: unknown): void {
+  #recordFailure({ row: { matchId, queue }, task }: Attempt, error: unknown): void {
     const { metrics, log } = this.#deps
     const outcome = error instanceof TaskFailedError ? error.outcome : 'error'
     metrics?.taskFinished(queue, outcome)
@@ -239,17 +240,17 @@ export class TaskRunner {
     })
   }
 
-  #end(run: Run): void {
-    const { matchId, version } = run.row
-    if (this.#runs.get(matchId) !== run) return
+  #end(attempt: Attempt): void {
+    const { matchId, version } = attempt.row
+    if (this.#attempts.get(matchId) !== attempt) return
 
-    this.#runs.delete(matchId)
-    this.#endedRuns.setAsNewest(matchId, { attemptKey: attemptKey(run.task), version })
-    run.canceled.abort()
+    this.#attempts.delete(matchId)
+    this.#endedAttempts.setAsNewest(matchId, { attemptKey: attemptKey(attempt.task), version })
+    attempt.canceled.abort()
   }
 
   #stop(): void {
-    for (const run of this.#runs.values()) this.#end(run)
+    for (const attempt of this.#attempts.values()) this.#end(attempt)
     for (const deadline of this.#hookDeadlines) deadline.cancel('the server is stopping')
   }
 }

@@ -62,28 +62,30 @@ export function assignTask(match: Match, isMove: boolean, runId: string, nowMs: 
   const next = isMove && match.taskRunCount ? { ...match, taskRunCount: 0 } : match
   const { task, taskRunCount = 0 } = next
   if (!task || task.run || taskRunCount >= MAX_TASKS_WITHOUT_MOVE) return next
-  return startRun({ ...next, taskRunCount: taskRunCount + 1 }, task, runId, nowMs)
+  return startAttempt({ ...next, taskRunCount: taskRunCount + 1 }, task, runId, nowMs)
 }
 
 /** Returns the wall time at which the task runs again, unless it has an answer by then. A pause postpones that time. */
-export function taskRetryAtMs(clock: MatchClock, match: RulesMatch, nowMs: number): number {
-  if (!match.task?.run || match.timerFailure) return Infinity
+export function taskRetryAtMs(clock: MatchClock, match: Match, nowMs: number): number {
+  if (!isRunningWithRules(match) || !match.task?.run || match.timerFailure) return Infinity
   return match.task.run.retryAtMs + clock.settle(match, nowMs).clock.pausedMs
 }
 
-/** Returns the wall time from which this server may take over the match's task, or Infinity if there is none to run. */
-export function takeoverAtMs({ clock, peers, tasks }: TakeoverDeps, match: Match, nowMs: number): number {
+/** Returns the wall time from which this server may take over a task that the schedule retries at `retryAtMs`. */
+export function takeoverAtMs({ peers, tasks }: TakeoverDeps, match: Match, retryAtMs: number): number {
   if (!isRunningWithRules(match) || !match.task?.run || match.timerFailure) return Infinity
 
-  const { attempt, run } = match.task
-  const retryAtMs = taskRetryAtMs(clock, match, nowMs)
+  const { attempt, run: assignment } = match.task
   if (!tasks.hasHook) return retryAtMs + MISSING_HOOK_DELAY_MS
-  if (!peers.isGone(run.server)) return retryAtMs
-  return Math.min(retryAtMs, run.startAtMs + retryDelayMs(match, attempt, GONE_RUNNER_SHARE))
+  if (!peers.isGone(assignment.server)) return retryAtMs
+  return Math.min(retryAtMs, assignment.startAtMs + retryDelayMs(match, attempt, GONE_RUNNER_SHARE))
 }
 
 export function isTakeoverDue(deps: TakeoverDeps, match: Match, nowMs: number): boolean {
-  return takeoverAtMs(deps, match, nowMs) <= nowMs && deps.clock.ensureCurrent(match)
+  return (
+    takeoverAtMs(deps, match, taskRetryAtMs(deps.clock, match, nowMs)) <= nowMs &&
+    deps.clock.ensureCurrent(match)
+  )
 }
 
 /** Makes this server the runner of an overdue task. A failed hook and a failed server both lead here. */
@@ -91,12 +93,12 @@ export function takeOverIfDue(deps: TakeoverDeps, match: Match, nowMs: number): 
   if (!isRunningWithRules(match) || !match.task || !isTakeoverDue(deps, match, nowMs)) return match
 
   // Settling the row's clock would lose the pause for a failure that this server has not detected yet.
-  const started = startRun(deps.clock.settle(match, nowMs), match.task, deps.runId, nowMs)
+  const started = startAttempt(deps.clock.settle(match, nowMs), match.task, deps.runId, nowMs)
   return { ...started, clock: match.clock, expiresAtMs: match.expiresAtMs }
 }
 
 /** Postpones the takeover, unless another server has already taken over. It restores `attempt`, because waiting is not a failure. */
-export function extendRun(
+export function extendAttempt(
   { runId, clock }: Pick<TakeoverDeps, 'runId' | 'clock'>,
   match: Match,
   attempt: number,
@@ -109,8 +111,8 @@ export function extendRun(
 }
 
 /** The match's clock must be settled. */
-function startRun(match: RulesMatch, task: PendingTask, server: string, nowMs: number): RulesMatch {
-  // A start that is still ahead belongs to a run that this one replaces.
+function startAttempt(match: RulesMatch, task: PendingTask, server: string, nowMs: number): RulesMatch {
+  // A start that is still ahead belongs to an attempt that this one replaces.
   const startsMs = match.taskStartsMs?.filter((atMs) => atMs <= nowMs) ?? []
   const startAtMs = Math.max(nowMs, (startsMs.at(-TASK_STARTS_PER_SECOND) ?? -Infinity) + 1_000)
   const attempt = task.attempt + 1

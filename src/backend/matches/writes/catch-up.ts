@@ -1,7 +1,7 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { expireMatch } from '../life-cycle.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
-import { connectedMembers } from '../presence/presence.ts'
+import { connectedMembers, hasPresence } from '../presence/presence.ts'
 import type { RulesEngine } from '../rules/rules-engine.ts'
 import { isTakeoverDue, type TakeoverDeps, takeOverIfDue } from '../tasks/task.ts'
 
@@ -13,7 +13,7 @@ export interface CatchUpDeps extends TakeoverDeps {
   readonly runtime: Runtime
 }
 
-/** Does what was due at `atMs`: fires the timer, ends a match that has exceeded its maximum duration, and takes over its task. */
+/** Commits the schedule's deadlines that were due at `atMs`: fires the timer, ends a match that has exceeded its maximum duration, and takes over its task. */
 export function catchUp(deps: CatchUpDeps, match: Match, atMs: number): Match {
   return takeOverIfDue(deps, expire(deps, deps.rules.fireTimer(match, atMs), atMs), atMs)
 }
@@ -29,11 +29,12 @@ export function hasPassedDeadline(deps: CatchUpDeps, match: Match, atMs: number)
 }
 
 /** Returns how much longer a due timer must wait. Otherwise, a player could cut off an opponent's last move with any request. */
-export function remainingGraceMs({ runId, clock }: CatchUpDeps, match: Match): number {
+export function remainingGraceMs({ runId, clock, runtime }: CatchUpDeps, match: Match): number {
   if (!isRunningWithRules(match)) return 0
-  if (!match.isAsync && connectedMembers(match).every(({ server }) => server === runId)) return 0
+  if (hasPresence(match) && connectedMembers(match).every(({ server }) => server === runId)) return 0
 
-  const delayMs = clock.timerDelayMs(match)
+  const nowMs = runtime.wallNowMs()
+  const delayMs = clock.timerDueAtMs(match, nowMs) - nowMs
   return delayMs > 0 ? 0 : Math.max(0, delayMs + TIMER_GRACE_MS)
 }
 

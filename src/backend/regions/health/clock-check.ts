@@ -1,7 +1,7 @@
 import { type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
 import type { RegistryContent, ServerLease, ServerRegistry } from '../discovery/server-registry.ts'
 
-const MAX_CLOCK_SKEW_MS = 5_000
+export const MAX_CLOCK_SKEW_MS = 5_000
 /** Enough to outvote one node. */
 const COMPARED_NODES = 3
 const READ_TIMEOUT_MS = 2_000

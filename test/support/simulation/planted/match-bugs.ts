@@ -3,7 +3,7 @@ import { type Deadline, withDeadline } from '../../../../src/base/runtime-port.t
 import type { Match } from '../../../../src/backend/matches/match.ts'
 import type { MatchStore, MatchTable, VersionedRow } from '../../../../src/backend/matches/ports.ts'
 import type { Ticket } from '../../../../src/backend/matchmaking/ticket.ts'
-import { parseReminder } from '../../../../src/backend/matches/reminders/reminders.ts'
+import { MIN_AHEAD_MS, parseReminder } from '../../../../src/backend/matches/reminders/reminders.ts'
 import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan, MatchPlan } from '../fleet/fleet-plan.ts'
@@ -375,7 +375,7 @@ const WEBHOOK_BUGS: readonly PlantedBug[] = [
   {
     name: 'a match ends without a reminder',
     rule: 'a result was delivered late',
-    plant: () => dropReminders((dueInMs) => dueInMs < 10_000),
+    plant: () => dropReminders((dueInMs) => dueInMs <= MIN_AHEAD_MS),
   },
   {
     name: 'a match starts without a reminder for its expiry',

@@ -1,7 +1,7 @@
 import { ASYNC_MATCH_TTL_MS, MAX_IDLE_MS } from '../../../../../src/backend/matches/async/async-match.ts'
-import { deadlineTopic, notificationTopic } from '../../../../../src/backend/matches/async/async-reminders.ts'
 import { DOWNTIME_KEY, type DowntimeRow } from '../../../../../src/backend/matches/async/downtime.ts'
-import { shardName, SHARDS } from '../../../../../src/backend/matches/reminders/reminders.ts'
+import { ASYNC_POLICY } from '../../../../../src/backend/matches/policy.ts'
+import { shardName, SHARDS, topicName } from '../../../../../src/backend/matches/reminders/reminders.ts'
 import type { RandomStream } from '../../../../../src/base/rng.ts'
 import { directRules } from '../../../direct-rules.ts'
 import { testQueues } from '../../../memory-matches.ts'
@@ -119,9 +119,10 @@ export class AsyncFleet {
 
   /** A cluster that is up for a day has stored its cursors. Without one, a sweep would miss what was due before a skip. */
   get #hasCursors(): boolean {
-    const shards = [deadlineTopic(QUEUE), notificationTopic(QUEUE)].flatMap((topic) =>
-      Array.from({ length: SHARDS }, (_, shard) => shardName(topic, shard)),
-    )
+    const shards = [
+      topicName(QUEUE, ASYNC_POLICY, 'deadlines'),
+      topicName(QUEUE, ASYNC_POLICY, 'webhooks'),
+    ].flatMap((topic) => Array.from({ length: SHARDS }, (_, shard) => shardName(topic, shard)))
     return shards.every((shard) => this.#world.matches.row('match_cursors', shard).latest !== undefined)
   }
 

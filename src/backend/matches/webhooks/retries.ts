@@ -1,32 +1,13 @@
 import { fnv1a } from '../../../base/rng.ts'
-import { isActive, type Match } from '../match.ts'
 import type { DeliveryOutcome } from '../ports.ts'
-import type { Reminder } from '../reminders/reminders.ts'
 
 /** The timeout is short, because shutdown waits for the deliveries in flight. */
 export const DELIVERY_TIMEOUT_MS = 5_000
-/** Leaves time for the write that ends the match, and for the delivery that follows it. */
-const AFTER_END_MS = 5_000
 const FIRST_RETRY_MS = 10_000
 const RETRY_FACTOR = 1.5
 const MAX_RETRY_INTERVAL_MS = 900_000
 const OVERDUE_AFTER_MS = 300_000
 export const GIVE_UP_AFTER_MS = 24 * 3_600_000
-
-/** The topic of a queue's results is the queue's name. */
-export function resultReminder({ queue, matchId }: Match, dueAtMs: number): Reminder {
-  return { topic: queue, matchId, dueAtMs }
-}
-
-/** Returns the time of the reminder that must be stored before `next` is written, if any. */
-export function reminderBefore(previous: Match | undefined, next: Match): number | undefined {
-  if (next.webhook !== 'pending' || previous?.status === 'ended') return undefined
-  // A pause only makes the reminder early, and its check then renews it.
-  const hasReminder = previous?.webhook === 'pending' && previous.expiresAtMs <= next.expiresAtMs
-  if (isActive(next)) return hasReminder ? undefined : next.expiresAtMs
-  const hasEndedEarly = next.status === 'ended' && next.endedAtMs < next.expiresAtMs
-  return hasEndedEarly ? next.endedAtMs + AFTER_END_MS : undefined
-}
 
 /**
  * Returns the first time after `nowMs` on the match's retry schedule. The schedule is fixed, so that the retries that

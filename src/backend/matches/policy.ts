@@ -1,0 +1,48 @@
+import type { Priority } from '../../base/runtime-port.ts'
+import { ASYNC_MATCH_TTL_MS, LONG_TTL_MS, MAX_IDLE_MS } from './async/async-match.ts'
+
+/** The values in which live and asynchronous matches differ. */
+export interface MatchPolicy {
+  /** If set, a match expires this long after a player's last event, instead of after its queue's maximum duration. */
+  readonly maxIdleMs?: number
+  /** The shortest time between the polls that cover a lost message. */
+  readonly minPollMs: number
+  /** Limits the writes of a timer that keeps rescheduling itself. */
+  readonly minTimerDelayMs: number
+  /** While a timer fails: the time that an operator has to roll back, and the longest delay between retries. */
+  readonly timerFailure: { readonly maxMs: number; readonly maxRetryMs: number }
+  /** How many tasks a server runs at once. A low limit is per queue, so that one queue's hanging hook stalls no other. */
+  readonly tasks: { readonly max: number; readonly per: 'server' | 'queue' }
+  /** Replaces the default TTLs of the tables. A reminder lasts as long after its due time as a row after its write. */
+  readonly ttlMs?: { readonly row: number; readonly log: number; readonly handledWebhookReminder: number }
+  /** What follows the queue's name in the topics of its reminders. Stored keys depend on it. */
+  readonly topicSuffixes: { readonly deadlines: string; readonly webhooks: string }
+  readonly webhookPriority: Priority
+}
+
+export const LIVE_POLICY: MatchPolicy = {
+  minPollMs: 2_000,
+  minTimerDelayMs: 200,
+  timerFailure: { maxMs: 15 * 60_000, maxRetryMs: 40_000 },
+  tasks: { max: 100, per: 'server' },
+  topicSuffixes: { deadlines: ' timers', webhooks: '' },
+  webhookPriority: 'normal',
+}
+
+/** One player can have 50 asynchronous matches, so each gets a smaller share of the server and the store. */
+export const ASYNC_POLICY: MatchPolicy = {
+  maxIdleMs: MAX_IDLE_MS,
+  minPollMs: 30_000,
+  minTimerDelayMs: 10_000,
+  timerFailure: { maxMs: Infinity, maxRetryMs: 40 * 60_000 },
+  tasks: { max: 10, per: 'queue' },
+  // Almost every move stores a reminder, so a handled one stays only as long as a sweep may return to it after a clock jump.
+  ttlMs: { row: ASYNC_MATCH_TTL_MS, log: LONG_TTL_MS, handledWebhookReminder: 3_600_000 },
+  topicSuffixes: { deadlines: ' deadlines', webhooks: ' notifications' },
+  webhookPriority: 'low',
+}
+
+/** Takes a match or a queue. */
+export function policyOf({ isAsync }: { readonly isAsync?: true | undefined }): MatchPolicy {
+  return isAsync ? ASYNC_POLICY : LIVE_POLICY
+}
