@@ -112,11 +112,7 @@ export class MatchWatchers {
 
     this.#changes.set(matchId, change)
     const forget = () => this.#changes.get(matchId) === change && this.#changes.delete(matchId)
-    const deliver = async (deadline: Deadline) => {
-      const match = await this.#readChange(matchId, change, deadline)
-      forget()
-      if (match) for (const member of change.userIds) this.#deliver(member, match)
-    }
+    const deliver = (deadline: Deadline) => this.#deliverChange(matchId, change, deadline)
     void this.#retry(deliver, (attempts) => attempts < MAX_CHANGE_ATTEMPTS).then(forget)
   }
 
@@ -174,7 +170,7 @@ export class MatchWatchers {
   }
 
   /** The version can rise during a read. After an unknown outcome, the store may never reach it. */
-  async #readChange(matchId: string, change: PendingChange, deadline: Deadline): Promise<Match | undefined> {
+  async #deliverChange(matchId: string, change: PendingChange, deadline: Deadline): Promise<void> {
     const { localMatches } = this.#deps
     const hasVersion = (row: Match | undefined) => (row?.version ?? 0) >= change.version
     let { row } = localMatches.open(matchId)
@@ -184,7 +180,10 @@ export class MatchWatchers {
       confirmedVersion = change.version
       row = await localMatches.open(matchId).read('serial', deadline)
     }
-    return row
+
+    // Without an `await` since the last check, no later event can have joined this change unnoticed.
+    this.#changes.delete(matchId)
+    if (row) for (const userId of change.userIds) this.#deliver(userId, row)
   }
 
   #deliver(userId: string, match: Match): void {

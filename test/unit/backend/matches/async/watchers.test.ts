@@ -110,6 +110,19 @@ describe('an open asynchronous match', () => {
     expect(await match.row()).toEqual(before)
   })
 
+  it('[LIVE-949] gets a change whose event arrives together with a late one', async () => {
+    const { match, matchId, watch, main, faults } = await watchedMatch()
+    const bob = await watch('bob', [matchId])
+    await bob.take()
+    faults.dropsEvents = true
+    await match.move('ann')
+
+    const { version } = await match.row()
+    main.matches.watchers.changed('bob', matchId, version - 1)
+    main.matches.watchers.changed('bob', matchId, version)
+    expect(await bob.take()).toMatchObject([withMoves(1)])
+  })
+
   it('gets a change within 30 s if its event is lost', async () => {
     const { match, matchId, watch, faults } = await watchedMatch()
     const bob = await watch('bob', [matchId])
