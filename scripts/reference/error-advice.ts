@@ -199,7 +199,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Retry after `Retry-After`, and send the changes to a ticket or match one at a time. The clients retry for you.',
   ],
   cooldown: [
-    'The player left a match early, [gave up a public seat or kept an opponent waiting before moving](../build/async-matches.md#idle-and-leaving-players), or was [matched too often](limits.md#matchmaking).',
+    'The player left a match early, [gave up a public seat before moving](../build/async-matches.md#idle-and-leaving-players), or was [matched too often](limits.md#matchmaking).',
     "Show the wait, which is in `Retry-After` or the client's `retryAfterMs`. Then create the ticket again.",
   ],
   too_many_uploads: [

@@ -345,13 +345,13 @@ const SUBJECTS: readonly Subject[] = [
       ],
       [
         'Time for which such a seat counts if the player gives it up',
-        `${time(asyncMatch.GIVEN_UP_SEAT_MS)} from when it was taken`,
+        `${time(asyncMatch.QUIT_SEAT_MS)} from when it was taken`,
         `${problem('cooldown')}, except for tickets from your backend`,
       ],
       [
-        'Time for a first move while an opponent waits for theirs',
-        time(asyncMatch.IDLE_TURN_MS),
-        'If the opponent then leaves, the idle player gives up the seat instead.',
+        'Wait for another player in such a seat',
+        time(asyncMatch.MAX_WAIT_FOR_OTHERS_MS),
+        'Leaving is then free.',
       ],
       ['A lobby or a rematch offer', time(asyncMatch.ASYNC_LOBBY_MS), 'It expires.'],
       [

@@ -269,8 +269,14 @@ export interface Member {
   readonly forgottenVersion?: number
   /** In a public asynchronous match, whether the member has made a move that counts as playing. If it is absent, any move counts. */
   readonly hasPlayed?: boolean
-  /** When the member was found at fault for a public asynchronous seat. It counts against them once their seat has ended. */
-  readonly gaveUpAtMs?: number | undefined
+  readonly hold?: SeatHold | undefined
+}
+
+/** Keeps a public asynchronous seat counting after it has ended. See `async/public-seats.ts`. */
+export interface SeatHold {
+  readonly untilMs: number
+  /** The hold applies only under these rules, because their bug can be why the seat ended. */
+  readonly rulesDigest: string | undefined
 }
 
 export interface Departure {

@@ -1,6 +1,6 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { replaceWaitingMembers } from '../matches/async/public-seats.ts'
+import { recordFailedStart } from '../matches/async/public-seats.ts'
 import { MatchRejectedError, RulesRejectedError, RulesThrottledError } from '../matches/errors.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import { createCode, lobbyMatchId } from '../matches/lobbies/codes.ts'
@@ -217,18 +217,16 @@ export class LobbyService {
       if (!(error instanceof MatchRejectedError) || error instanceof RulesThrottledError) throw error
 
       const nowMs = member.joinedAtMs
-      // One bad ticket must not block its pool, so a public lobby also removes the rejected members who were waiting.
-      const rejected = lobby.lobby.isPublic ? rejectedUserIds(lobby, member, error) : [member.userId]
-      if (rejected.length === 0)
-        return ticketState(ticket, await attempt.writeMatch(lobby, replaceWaitingMembers(lobby, member)))
-
+      // One bad ticket must not block its pool, so a public lobby also removes the waiting members who can be the cause.
+      const rejected = lobby.lobby.isPublic ? rejectedUserIds(seated, error) : [member.userId]
       const isJoinRejected = rejected.includes(member.userId)
-      const remaining = rejected
-        .filter((userId) => userId !== member.userId)
-        .reduce<Match>(
-          (next, userId) => leaveMatch(next, userId, nowMs, true),
-          isJoinRejected ? voidPendingClaims(lobby) : seated,
-        )
+      const isCauseUnknown = rejected.length === 0
+
+      let remaining = isJoinRejected ? voidPendingClaims(lobby) : seated
+      if (isCauseUnknown) remaining = recordFailedStart(seated, queue.rules?.digest, nowMs)
+      for (const { userId } of currentMembers(lobby))
+        if (isCauseUnknown || rejected.includes(userId))
+          remaining = leaveMatch(remaining, userId, nowMs, true)
 
       const written = await attempt.writeMatch(lobby, closeIfEmpty(remaining, nowMs))
       if (!isJoinRejected) return ticketState(ticket, written)
@@ -244,7 +242,7 @@ export class LobbyService {
     if (!isFull) return lobby
 
     const members = lobby.members.map((member): Member =>
-      member.departure ? member : { ...member, isReady: true, gaveUpAtMs: undefined },
+      member.departure ? member : { ...member, isReady: true, hold: undefined },
     )
     return this.#startAsync({ ...lobby, members }, queue)
   }
@@ -321,8 +319,8 @@ export class LobbyService {
 }
 
 /** Returns the players who are known to have made the start fail. */
-function rejectedUserIds(lobby: LobbyMatch, newcomer: Member, error: MatchRejectedError): string[] {
-  const userIds = [...currentMembers(lobby), newcomer].map(({ userId }) => userId)
+function rejectedUserIds(lobby: LobbyMatch, error: MatchRejectedError): string[] {
+  const userIds = currentMembers(lobby).map(({ userId }) => userId)
   if (userIds.length === 1) return userIds
   return error instanceof RulesRejectedError ? userIds.filter((id) => error.userIds.includes(id)) : []
 }

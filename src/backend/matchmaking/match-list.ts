@@ -1,11 +1,14 @@
 // A player's matches. The ticket has their IDs, so adding one is atomic with the next ticket, and needs no index.
 import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
-import { MAX_OPEN_SEATS } from '../matches/async/async-match.ts'
+import { MAX_OPEN_SEATS, MAX_UNPLAYED_SEATS, QUIT_SEAT_MS } from '../matches/async/async-match.ts'
+import { hasUnplayedSeat, seatHolds } from '../matches/async/public-seats.ts'
 import { ifUnsupported, MatchRejectedError } from '../matches/errors.ts'
 import type { LocalMatches } from '../matches/local-matches.ts'
-import { isActive, isRunningWithRules, type Match } from '../matches/match.ts'
+import { isActive, isRunningWithRules, type Match, type SeatHold } from '../matches/match.ts'
 import { currentTurn, findMember, hasOpenSeat, isListed } from '../matches/roster.ts'
 import type { MatchClock } from '../matches/rules/match-clock.ts'
+import { CooldownError } from './errors.ts'
+import type { Queue } from './queue.ts'
 import type { PlayerHistory, Ticket } from './ticket.ts'
 
 export const MAX_ENDED_MATCHES = 20
@@ -96,8 +99,9 @@ function sortMatches({ clock }: MatchListDeps, userId: string, matches: readonly
 
 /** Records a seat that the player's next ticket leaves behind. */
 export function recordSeat(history: PlayerHistory, match: Match, userId: string): PlayerHistory {
-  if (!isListed(match, userId)) return history
-  if (!hasOpenSeat(match, userId)) return withEnded(history, [match.matchId])
+  const hasHold = seatHolds(match, userId).length > 0
+  if (!hasHold && !isListed(match, userId)) return history
+  if (!hasHold && !hasOpenSeat(match, userId)) return withEnded(history, [match.matchId])
   return { ...history, openMatchIds: [...new Set([match.matchId, ...(history.openMatchIds ?? [])])] }
 }
 
@@ -106,6 +110,7 @@ export function makeRoomForSeat(
   history: PlayerHistory,
   userId: string,
   { matches, unsupportedIds }: ListedMatches,
+  nowMs: number,
 ): PlayerHistory {
   const seats = matches.filter((match) => hasOpenSeat(match, userId))
   const openMatchIds = [...seats.map(({ matchId }) => matchId), ...unsupportedIds]
@@ -115,9 +120,48 @@ export function makeRoomForSeat(
       `A player can have ${MAX_OPEN_SEATS} open matches and lobbies. Finish or leave one first.`,
     )
 
-  const listed = matches.filter((match) => isListed(match, userId))
+  // A backend's tickets ignore holds, and could otherwise grow the list without a bound.
+  const held = endedMatches(userId, matches)
+    .filter((match) => activeHolds(match, userId, nowMs).length > 0)
+    .slice(0, MAX_ENDED_MATCHES)
+  openMatchIds.push(...held.map(({ matchId }) => matchId))
+
+  const listed = matches.filter((match) => isListed(match, userId) && !held.includes(match))
   const endedIds = endedMatches(userId, listed).map(({ matchId }) => matchId)
   return withEnded({ ...history, openMatchIds }, endedIds)
+}
+
+/** Throws unless the player can take another public seat. */
+export function checkUnplayedSeats(
+  matches: readonly Match[],
+  userId: string,
+  queue: Queue,
+  nowMs: number,
+): void {
+  const limit = `A player can have ${MAX_UNPLAYED_SEATS} public seats in which they have not moved yet.`
+  const freeCount = MAX_UNPLAYED_SEATS - matches.filter((match) => hasUnplayedSeat(match, userId)).length
+  if (freeCount <= 0)
+    throw new MatchRejectedError(
+      'too_many_matches',
+      `${limit} Move in one, or leave one after waiting for an hour for another player.`,
+    )
+
+  const blocking = matches
+    .flatMap((match) => activeHolds(match, userId, nowMs))
+    .filter(({ rulesDigest }) => rulesDigest === queue.rules?.digest)
+    .sort((a, b) => b.untilMs - a.untilMs)[freeCount - 1]
+  if (blocking)
+    throw new CooldownError(
+      Math.ceil((blocking.untilMs - nowMs) / 1_000),
+      `${limit} A seat that the player gave up or lost in a failed start still counts.`,
+    )
+}
+
+/** A hold that ends in the distant future was recorded by a server whose clock was wrong. */
+function activeHolds(match: Match, userId: string, nowMs: number): SeatHold[] {
+  return seatHolds(match, userId).filter(
+    ({ untilMs }) => untilMs > nowMs && untilMs < nowMs + 2 * QUIT_SEAT_MS,
+  )
 }
 
 function withEnded(history: PlayerHistory, matchIds: readonly string[]): PlayerHistory {

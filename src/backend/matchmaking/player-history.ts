@@ -1,6 +1,3 @@
-import { GIVEN_UP_SEAT_MS, MAX_UNPLAYED_SEATS } from '../matches/async/async-match.ts'
-import { hasUnplayedSeat } from '../matches/async/public-seats.ts'
-import { MatchRejectedError } from '../matches/errors.ts'
 import {
   hasStarted,
   type LobbyMatch,
@@ -9,7 +6,7 @@ import {
   rejectionReason,
   startTimeMs,
 } from '../matches/match.ts'
-import { findMember, hasOpenSeat, updateMember } from '../matches/roster.ts'
+import { updateMember } from '../matches/roster.ts'
 import { CooldownError } from './errors.ts'
 import { recordSeat } from './match-list.ts'
 import { claimedMember, type PlayerHistory, type Ticket, type TicketState } from './ticket.ts'
@@ -42,60 +39,7 @@ export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefi
     refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, matchedAtMs),
     penalty: departure?.isEarly && !isFromBackend ? nextPenalty(history, departure.atMs) : history?.penalty,
   }
-  return recordSeat(addGivenUpSeats(charged, [match], member.userId), match, member.userId)
-}
-
-/** Penalizes the seats that the player gave up in these matches. Pass each match only once after its seat has ended. */
-export function addGivenUpSeats(
-  history: PlayerHistory,
-  matches: readonly Match[],
-  userId: string,
-): PlayerHistory {
-  const seats = matches.flatMap((match) => {
-    const member = findMember(match, userId)
-    if (member?.gaveUpAtMs === undefined || hasOpenSeat(match, userId)) return []
-    return { takenAtMs: member.joinedAtMs, atMs: member.gaveUpAtMs }
-  })
-
-  let next = history
-  for (const { takenAtMs, atMs } of seats.sort((a, b) => a.atMs - b.atMs)) {
-    const timesMs = [takenAtMs, ...(next.givenUpSeatTimesMs ?? [])].sort((a, b) => b - a)
-    next = {
-      ...next,
-      penalty: nextPenalty(next, atMs),
-      givenUpSeatTimesMs: timesMs.slice(0, MAX_UNPLAYED_SEATS),
-    }
-  }
-  return next
-}
-
-/**
- * Throws unless the player can take another public seat. A seat that was given up still counts, because the penalty
- * lasts minutes, and a stranger may come only once an hour.
- */
-export function checkUnplayedSeats(
-  history: PlayerHistory,
-  matches: readonly Match[],
-  userId: string,
-  nowMs: number,
-): void {
-  const freeCount = MAX_UNPLAYED_SEATS - matches.filter((match) => hasUnplayedSeat(match, userId)).length
-  if (freeCount <= 0)
-    throw new MatchRejectedError(
-      'too_many_matches',
-      `A player can have ${MAX_UNPLAYED_SEATS} public matches and lobbies in which they have not moved yet. Move in one, or leave one in which the opponent has not made a first move for an hour.`,
-    )
-
-  // A seat from the distant future was recorded by a server whose clock was wrong.
-  const takenAtMs = history.givenUpSeatTimesMs?.filter((atMs) => atMs < nowMs + GIVEN_UP_SEAT_MS)[
-    freeCount - 1
-  ]
-  const waitSeconds = takenAtMs === undefined ? 0 : Math.ceil((takenAtMs + GIVEN_UP_SEAT_MS - nowMs) / 1_000)
-  if (waitSeconds > 0)
-    throw new CooldownError(
-      waitSeconds,
-      `The player gave up a public seat, or kept an opponent waiting, without moving. That seat still counts toward the limit of ${MAX_UNPLAYED_SEATS}.`,
-    )
+  return recordSeat(charged, match, member.userId)
 }
 
 /** A rejected join counts as a match, so that a player cannot repeat it in a loop. */

@@ -3,14 +3,8 @@ import { hasAsyncOpponents } from '../matches/async/public-seats.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import { rejectionReason } from '../matches/match.ts'
 import { TicketRejectedError } from './errors.ts'
-import { type ListedMatches, makeRoomForSeat } from './match-list.ts'
-import {
-  addGivenUpSeats,
-  addMatch,
-  addRejectedJoin,
-  checkCooldown,
-  checkUnplayedSeats,
-} from './player-history.ts'
+import { checkUnplayedSeats, type ListedMatches, makeRoomForSeat } from './match-list.ts'
+import { addMatch, addRejectedJoin, checkCooldown } from './player-history.ts'
 import type { Queue } from './queue.ts'
 import {
   claimedMember,
@@ -81,12 +75,9 @@ export function admitAsyncTicket(ticket: Offer, open: ListedMatches, queue: Queu
   const { userId, request, isFromBackend } = ticket
   if (!ticket.history) return ticket
 
-  const history = makeRoomForSeat(addGivenUpSeats(ticket.history, open.matches, userId), userId, open)
-  if (!isFromBackend) {
-    if (request.lobby === undefined && hasAsyncOpponents(queue))
-      checkUnplayedSeats(history, open.matches, userId, nowMs)
-    checkCooldown(history, nowMs)
-  }
+  const history = makeRoomForSeat(ticket.history, userId, open, nowMs)
+  if (!isFromBackend && request.lobby === undefined && hasAsyncOpponents(queue))
+    checkUnplayedSeats(open.matches, userId, queue, nowMs)
   return { ...ticket, history }
 }
 

@@ -59,12 +59,10 @@ export interface TicketRequest {
 
 /** What a ticket remembers of its player's earlier tickets. The next ticket keeps this object's unknown fields, and no others. */
 export interface PlayerHistory {
-  /** The asynchronous matches in which the player's seat was open when they were last read. */
+  /** The asynchronous matches in which the player's seat was open or on hold when they were last read. */
   readonly openMatchIds?: readonly string[]
   /** Most recent first. */
   readonly endedMatchIds?: readonly string[]
-  /** When the player took the latest public seats that they gave up without playing, most recent first. */
-  readonly givenUpSeatTimesMs?: readonly number[]
   /** When the player can again be matched several times in a row. */
   readonly refilledAtMs: number
   readonly penalty?: { readonly atMs: number; readonly ms: number } | undefined

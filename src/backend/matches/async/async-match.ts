@@ -9,10 +9,10 @@ const DAY_MS = 24 * 3_600_000
 export const MAX_OPEN_SEATS = 50
 /** Of those, this many can be public seats in which the player has not played yet. */
 export const MAX_UNPLAYED_SEATS = 3
-/** Such a seat that the player has given up still counts until this long after it was taken. */
-export const GIVEN_UP_SEAT_MS = DAY_MS
-/** A player who has not played, and has had the turn for this long, is at fault if a waiting opponent gives up. */
-export const IDLE_TURN_MS = 3_600_000
+/** If the player quits such a seat, it still counts until this long after it was taken. */
+export const QUIT_SEAT_MS = DAY_MS
+/** The longest time for which other players can tie up such a seat. */
+export const MAX_WAIT_FOR_OTHERS_MS = 3_600_000
 /** How long a lobby or a rematch offer lasts. */
 export const ASYNC_LOBBY_MS = 14 * DAY_MS
 /** A match expires this long after a player's last event. */

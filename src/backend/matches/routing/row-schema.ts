@@ -45,7 +45,7 @@ const member = z.object({
   moveIds: z.array(openTuple([z.string(), z.int()])).optional(),
   forgottenVersion: z.int().optional(),
   hasPlayed: z.boolean().optional(),
-  gaveUpAtMs: time.optional(),
+  hold: z.object({ untilMs: time, rulesDigest: z.string().optional() }).optional(),
 } satisfies Shape<Member>)
 
 const clock = z.object({

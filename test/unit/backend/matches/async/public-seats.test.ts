@@ -13,10 +13,12 @@ import {
   type Move,
   SEATED_MS,
   seated,
+  turnRules,
 } from './fixture.ts'
 
 const TOO_MANY = { code: 'too_many_matches' }
 const COOLDOWN = { code: 'cooldown' }
+const HELD = { ...COOLDOWN, message: expect.stringContaining('still counts') }
 const TRIO = { teams: 3, minPlayers: 3 }
 
 describe('one guest in a daily queue', () => {
@@ -285,16 +287,7 @@ describe('giving up such a seat', () => {
         await match.leave('ann')
       },
     ],
-    [
-      'leaving the same lobby twice while others wait',
-      TRIO,
-      async ({ game, playAlone }) => {
-        const { pool, leave } = await game('bob', 'ann')
-        await leave('ann')
-        await playAlone('ann', { pool })
-        await leave('ann')
-      },
-    ],
+    ['leaving a lobby while others wait', TRIO, async ({ game }) => (await game('bob', 'ann')).leave('ann')],
     [
       'leaving before the opponent has had an hour',
       {},
@@ -311,16 +304,6 @@ describe('giving up such a seat', () => {
         const match = await game('bob', 'ann')
         await skip(HOUR_MS)
         await match.leave('ann')
-      },
-    ],
-    [
-      'holding the turn for an hour, with a chat message, until the opponent resigns',
-      {},
-      async ({ game, skip }) => {
-        const match = await game('ann', 'bob')
-        await match.move('ann', { keepsTurn: true })
-        await skip(HOUR_MS)
-        await match.move('bob', { result: 'resigned' })
       },
     ],
     [
@@ -363,11 +346,10 @@ describe('giving up such a seat', () => {
     ],
   ]
 
-  it.each(GIVING_UP)('[MATCH-1101] by %s counts as leaving early, once', async (_name, queue, play) => {
+  it.each(GIVING_UP)('[MATCH-1101] by %s keeps it counted, once', async (_name, queue, play) => {
     const cluster = await publicCluster(queue)
     await play(cluster)
 
-    await expect(cluster.put('ann')).rejects.toMatchObject({ ...COOLDOWN, retryAfterSeconds: 5 })
     expect(await cluster.countFreeSeats()).toBe(2)
   })
 
@@ -388,15 +370,38 @@ describe('giving up such a seat', () => {
     expect(await countFreeSeats()).toBe(1)
   })
 
+  it('[MATCH-1101] counts each visit to the same lobby, so that one player cannot fill its roster', async () => {
+    const { game, playAlone, put } = await publicCluster(TRIO)
+    const { pool, leave } = await game('bob')
+    for (let count = 0; count < 3; count++) {
+      await playAlone('ann', { pool })
+      await leave('ann')
+    }
+
+    await expect(put('ann', { pool })).rejects.toMatchObject(HELD)
+  })
+
+  it('[MATCH-1101] cannot be hidden behind later matches', async () => {
+    const { game, lobby, countFreeSeats } = await publicCluster()
+    await (await game('bob', 'ann')).leave('ann')
+    for (let count = 0; count < 25; count++) await (await lobby('ann', 'friend')).leave('ann')
+
+    expect(await countFreeSeats()).toBe(2)
+  })
+
   const HONEST: Scenario[] = [
     ['leaves a lobby in which nobody else waits', {}, async ({ game }) => (await game('ann')).leave('ann')],
     [
-      'leaves a lobby that another has joined',
+      'leaves a lobby that has not filled for an hour',
       TRIO,
-      async ({ game }) => (await game('ann', 'bob')).leave('ann'),
+      async ({ game, skip }) => {
+        const lobby = await game('ann', 'bob')
+        await skip(HOUR_MS)
+        await lobby.leave('ann')
+      },
     ],
     [
-      'is left after an hour by an opponent who has moved, and so has no seat at stake',
+      'is left after an hour by an opponent who has moved',
       {},
       async ({ game, skip }) => {
         const match = await game('bob', 'ann')
@@ -501,19 +506,31 @@ describe('giving up such a seat', () => {
 })
 
 describe('a player who has had the turn for an hour without moving', () => {
-  it.each(['leave', 'resign'])('[MATCH-1105] pays for the seats of the strangers who %s', async (how) => {
-    const { playAlone, put, matchOf, skip } = await asyncCluster()
-    for (const stranger of ['ann', 'bob', 'cid']) {
-      await playAlone('eve')
-      const match = matchOf((await playAlone(stranger)).ticket.matchId ?? '')
+  it.each(['leave', 'resign'])('[MATCH-1102] is not locked out by strangers who %s', async (how) => {
+    const { game, skip, countFreeSeats } = await publicCluster()
+    for (let count = 0; count < 5; count++) {
+      const match = await game('ann', 'eve')
       await skip(HOUR_MS)
-      await (how === 'leave' ? match.leave(stranger) : match.move(stranger, { result: 'resigned' }))
-
-      expect(await put(stranger, { lobby: 'new' })).toMatchObject({ status: 'matched' })
-      await skip(MINUTE_MS)
+      await (how === 'leave' ? match.leave('eve') : match.move('eve', { result: 'resigned' }))
     }
 
-    await expect(put('eve')).rejects.toMatchObject(COOLDOWN)
+    expect(await countFreeSeats()).toBe(3)
+  })
+
+  it('[MATCH-1100] meets only three strangers per hour, even if each of them leaves', async () => {
+    const { playAlone, matchOf, skip } = await asyncCluster()
+    for (let hour = 0; hour < 2; hour++) {
+      const met = []
+      for (let count = 0; count < 7; count++) {
+        await playAlone('eve').catch((error) => expect(error).toMatchObject(TOO_MANY))
+        const { ticket, match } = await playAlone(`stranger-${hour}-${count}`)
+        if (seated(match).includes('eve')) met.push(ticket)
+      }
+      expect(met).toHaveLength(3)
+
+      await skip(HOUR_MS)
+      for (const { matchId = '', userId } of met) await matchOf(matchId).leave(userId)
+    }
   })
 
   it('[MATCH-1105] can be replaced by an opponent who has three such matches', async () => {
@@ -526,37 +543,63 @@ describe('a player who has had the turn for an hour without moving', () => {
     expect(await countFreeSeats()).toBe(3)
   })
 
-  it('[MATCH-1105] has every seat back a day after taking it', async () => {
-    const { game, skip, countFreeSeats } = await publicCluster()
-    const matches = [await game('ann', 'eve'), await game('ann', 'eve'), await game('ann', 'eve')]
+  it('[MATCH-1105] cannot prolong the wait by opening the turn again', async () => {
+    const { game, skip, countFreeSeats } = await publicCluster({
+      rules: directRules({ reduce: () => ({ state: 0, turn: ['eve-1'] }), view: () => 0 }),
+    })
+    const match = await game('eve', 'ann')
     await skip(HOUR_MS)
-    for (const match of matches) await match.leave('eve')
-    expect(await countFreeSeats()).toBe(0)
+    await match.move('eve')
+    await match.leave('ann')
 
-    await skip(23 * HOUR_MS)
     expect(await countFreeSeats()).toBe(3)
   })
+})
 
-  it.each([
-    ['pays once', false, 2],
-    ['pays nothing after a move', true, 3],
-  ])('[MATCH-1105] %s if the match goes on', async (_name, moves, freeSeats) => {
-    const { game, put, skip, countFreeSeats } = await publicCluster(TRIO)
-    const match = await game('ann', 'bob', 'cid')
-    await skip(HOUR_MS)
-    await match.leave('bob')
-    await put('ann', { lobby: 'new' })
-    await put('ann', { lobby: 'new' })
+describe('after a bad deployment', () => {
+  async function breakableCluster(brokenEvent: string) {
+    const working = turnRules()
+    const reduce: typeof working.reduce = (state, event, context) => {
+      if (rules.digest === 'broken' && event.type === brokenEvent) throw new Error('a bug')
+      return working.reduce(state, event, context)
+    }
+    const rules = { ...directRules({ ...working, reduce }), digest: 'working' }
+    return { ...(await publicCluster({ rules })), rules }
+  }
 
-    if (moves) await match.move('ann')
-    await match.leave('ann')
-    expect(await countFreeSeats()).toBe(freeSeats)
+  it.each(['left', 'ran out of time'])(
+    '[MATCH-1106] a player who could not move and %s has every seat',
+    async (how) => {
+      const { game, skip, matchOf, countFreeSeats, rules } = await breakableCluster('move')
+      const matches = [await game('bob', 'ann'), await game('bob', 'ann'), await game('bob', 'ann')]
+      for (const match of matches) await match.move('bob', { delayMs: HOUR_MS })
+
+      rules.digest = 'broken'
+      for (const match of matches) {
+        await expect(match.move('ann')).rejects.toMatchObject({ code: 'rules_failed' })
+        if (how === 'left') await match.leave('ann')
+      }
+      await skip(2 * HOUR_MS)
+      for (const { matchId } of matches) await matchOf(matchId).get()
+
+      rules.digest = 'working'
+      expect(await countFreeSeats()).toBe(3)
+    },
+  )
+
+  it('[MATCH-1106] a player whose matches failed to start has every seat', async () => {
+    const { game, countFreeSeats, rules } = await breakableCluster('start')
+    rules.digest = 'broken'
+    for (let count = 0; count < 3; count++) await game('bob', 'ann', 'cid')
+
+    rules.digest = 'working'
+    expect(await countFreeSeats()).toBe(3)
   })
 })
 
 describe('a ticket that makes the start fail', () => {
   it.each(['"poison"', '"unlucky"'])(
-    '[LOBBY-945] with %s costs only three strangers their seats',
+    '[LOBBY-945] with %s costs only three strangers per hour their seats',
     async (dataJson) => {
       const { playAlone, matchOf, row, skip } = await asyncCluster()
       let lostSeats = 0
@@ -589,17 +632,16 @@ describe('a ticket that makes the start fail', () => {
     await expect(put('eve')).rejects.toMatchObject(COOLDOWN)
   })
 
-  it('[MATCH-1102] does not make a replaced player pay again for leaving the same lobby', async () => {
-    const { playAlone, matchOf, row, skip } = await asyncCluster(TRIO)
-    await playAlone('ann')
-    await playAlone('eve', { dataJson: '"poison"' })
-    await playAlone('bob')
-    await skip(10 * MINUTE_MS)
+  it('[LOBBY-945] ties up the seats of other players for only an hour', async () => {
+    const { playAlone, skip, countFreeSeats } = await publicCluster(TRIO)
+    for (const pool of ['a', 'b', 'c']) {
+      await playAlone('ann', { pool })
+      await playAlone('eve', { pool, dataJson: '"poison"' })
+      await playAlone('bob', { pool })
+    }
 
-    const { matchId = '' } = (await playAlone('ann')).ticket
-    await matchOf(matchId).leave('ann')
-    const seats = (await row(matchId)).members.filter(({ userId }) => userId === 'ann')
-    expect(seats.map(({ gaveUpAtMs }) => gaveUpAtMs !== undefined)).toEqual([true, false])
+    await skip(50 * MINUTE_MS)
+    expect(await countFreeSeats()).toBe(3)
   })
 
   it('[LOBBY-945] costs the newcomer nothing if it was the one waiting', async () => {
