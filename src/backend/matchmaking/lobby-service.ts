@@ -51,7 +51,7 @@ export interface LobbyServiceDeps {
   readonly ticketRows: TicketRows
   readonly starter: Pick<MatchStarter, 'activate'>
   readonly gameServers: Pick<GameServers, 'allocate' | 'regionsFor'>
-  readonly rules: Pick<RulesEngine, 'join'>
+  readonly rules: Pick<RulesEngine, 'join' | 'digestOf'>
   readonly tokenKey: string
   readonly runtime: Runtime
 }
@@ -125,25 +125,22 @@ export class LobbyService {
         gameServers.regionsFor(queue.name),
         host,
       )
-      const next = lobby.isAsync ? this.#startIfFull(lobby, queue) : lobby
-      return ticketState(ticket, await attempt.writeMatch(undefined, next))
+      return ticketState(ticket, await attempt.writeMatch(undefined, this.#startIfFull(lobby, queue)))
     }
     // A stale read can return an older roster than the claim expects.
     if (!match || match.rosterVersion !== ticket.rosterVersion) return attempt.restart()
     const team = admit(match, ticket.userId, offer.request.team)
     const member = toMember(offer, ticket.version, team, nowMs)
-    if (match.status === 'lobby' && match.isAsync)
-      return this.#seatAsync(attempt, ticket, match, member, queue)
-    if (match.status === 'lobby' && match.lobby.rematch) {
+    if (match.status === 'lobby' && match.lobby.rematch && !match.isAsync) {
       const chargedUserId = ticket.isFromBackend ? undefined : ticket.userId
       return ticketState(ticket, await this.#acceptRematch(attempt, match, member, chargedUserId, queue))
     }
     try {
-      return ticketState(ticket, await attempt.writeMatch(match, rules.join(match, [member])))
+      const joined = this.#startIfFull(rules.join(match, [member]), queue)
+      return ticketState(ticket, await attempt.writeMatch(match, joined))
     } catch (error) {
       if (!(error instanceof MatchRejectedError) || error instanceof RulesThrottledError) throw error
-      await attempt.writeMatch(match, voidPendingClaims(match))
-      return ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
+      return this.#handleRejection(attempt, ticket, match, member, error)
     }
   }
 
@@ -202,40 +199,35 @@ export class LobbyService {
     return openWaitingLobby(attempt, queue, pool, gameServers.regionsFor(queue.name), runtime)
   }
 
-  /** Nobody else may be online, so the write that fills the last seat also starts the match. */
-  async #seatAsync(
+  /** One bad ticket must not block its pool, so a waiting lobby also removes the members who can be the cause. */
+  async #handleRejection(
     attempt: Attempt,
     ticket: Ticket,
-    lobby: LobbyMatch,
+    match: Match,
     member: Member,
-    queue: Queue,
+    error: MatchRejectedError,
   ): Promise<TicketState> {
-    const seated = addMember(lobby, member)
-    try {
-      return ticketState(ticket, await attempt.writeMatch(lobby, this.#startIfFull(seated, queue)))
-    } catch (error) {
-      if (!(error instanceof MatchRejectedError) || error instanceof RulesThrottledError) throw error
+    const { ticketRows, rules } = this.#deps
+    const nowMs = member.joinedAtMs
+    const seated = addMember(match, member)
+    const rejected = match.lobby?.isPublic ? rejectedUserIds(seated, error) : [member.userId]
+    const isJoinRejected = rejected.includes(member.userId)
+    const isCauseUnknown = rejected.length === 0
 
-      const nowMs = member.joinedAtMs
-      // One bad ticket must not block its pool, so a public lobby also removes the waiting members who can be the cause.
-      const rejected = lobby.lobby.isPublic ? rejectedUserIds(seated, error) : [member.userId]
-      const isJoinRejected = rejected.includes(member.userId)
-      const isCauseUnknown = rejected.length === 0
+    let remaining = isJoinRejected ? voidPendingClaims(match) : seated
+    if (isCauseUnknown) remaining = recordFailedStart(seated, rules.digestOf(match), nowMs)
+    for (const { userId } of currentMembers(match))
+      if (isCauseUnknown || rejected.includes(userId)) remaining = leaveMatch(remaining, userId, nowMs, true)
 
-      let remaining = isJoinRejected ? voidPendingClaims(lobby) : seated
-      if (isCauseUnknown) remaining = recordFailedStart(seated, queue.rules?.digest, nowMs)
-      for (const { userId } of currentMembers(lobby))
-        if (isCauseUnknown || rejected.includes(userId))
-          remaining = leaveMatch(remaining, userId, nowMs, true)
-
-      const written = await attempt.writeMatch(lobby, closeIfEmpty(remaining, nowMs))
-      if (!isJoinRejected) return ticketState(ticket, written)
-      return this.#deps.ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
-    }
+    const written = await attempt.writeMatch(match, closeIfEmpty(remaining, nowMs))
+    if (!isJoinRejected) return ticketState(ticket, written)
+    return ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
   }
 
-  /** Throws if the rules reject the start. */
-  #startIfFull(lobby: LobbyMatch, queue: Queue): Match {
+  /** Nobody else may be online, so an asynchronous lobby starts when its last seat is filled. Throws if the rules reject that. */
+  #startIfFull(lobby: Match, queue: Queue): Match {
+    if (lobby.status !== 'lobby' || !lobby.isAsync) return lobby
+
     const isFull = lobby.lobby.rematch
       ? hasEveryoneAccepted(lobby)
       : freeSeats(lobby).every((free) => free === 0)
@@ -319,7 +311,7 @@ export class LobbyService {
 }
 
 /** Returns the players who are known to have made the start fail. */
-function rejectedUserIds(lobby: LobbyMatch, error: MatchRejectedError): string[] {
+function rejectedUserIds(lobby: Match, error: MatchRejectedError): string[] {
   const userIds = currentMembers(lobby).map(({ userId }) => userId)
   if (userIds.length === 1) return userIds
   return error instanceof RulesRejectedError ? userIds.filter((id) => error.userIds.includes(id)) : []

@@ -1,12 +1,5 @@
-import {
-  hasStarted,
-  type LobbyMatch,
-  type Match,
-  type Member,
-  rejectionReason,
-  startTimeMs,
-} from '../matches/match.ts'
-import { updateMember } from '../matches/roster.ts'
+import { type LobbyMatch, type Member, rejectionReason } from '../matches/match.ts'
+import { isListed, updateMember } from '../matches/roster.ts'
 import { CooldownError } from './errors.ts'
 import { recordSeat } from './match-list.ts'
 import { claimedMember, type PlayerHistory, type Ticket, type TicketState } from './ticket.ts'
@@ -21,22 +14,21 @@ const PENALTY_MEMORY_MS = 3_600_000
 
 /**
  * Adds the match that claimed the player's ticket. A void match counts only if it rejected the player, or if the player
- * canceled it during allocation. A lobby counts only if the player created it, started it or played in it.
- * Every seat in an asynchronous match counts, at the time when it was taken.
+ * canceled it during allocation. A lobby counts only if the player created it, started it or has it in their list.
+ * A waiting lobby always counts. Each seat counts at the time when it was taken.
  */
 export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefined {
   const { history, isFromBackend } = ticket
   const member = claimedMember(ticket, match)
   if (!match || !member) return history
   const { departure, joinedAtMs } = member
-  const isSeated = match.isAsync ? match.status !== 'void' : hasPlayed(match, member)
+  const isSeated = isListed(match, member.userId) || match.lobby?.isPublic
   const isRejected = rejectionReason(match, member.userId) !== undefined
   const isCounted = isSeated || isRejected || departure?.isEarly || ticket.code !== undefined
   if (!isCounted && member.refilledAtMs === undefined) return history
-  const matchedAtMs = match.isAsync ? joinedAtMs : Math.max(startTimeMs(match) ?? 0, joinedAtMs)
   const charged = {
     ...history,
-    refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, matchedAtMs),
+    refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, joinedAtMs),
     penalty: departure?.isEarly && !isFromBackend ? nextPenalty(history, departure.atMs) : history?.penalty,
   }
   return recordSeat(charged, match, member.userId)
@@ -45,10 +37,6 @@ export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefi
 /** A rejected join counts as a match, so that a player cannot repeat it in a loop. */
 export function addRejectedJoin(history: PlayerHistory | undefined, nowMs: number): PlayerHistory {
   return { ...history, refilledAtMs: countMatch(history?.refilledAtMs ?? 0, nowMs) }
-}
-
-function hasPlayed(match: Match, member: Member): boolean {
-  return hasStarted(match) && !member.departure?.isFromLobby
 }
 
 /** Returns the value of `refilledAtMs` after one more match. */

@@ -65,7 +65,6 @@ export function createTicket(
     request,
     digest: digestOf(command.request),
     isFromBackend,
-    isLongLived: ticket.isLongLived ?? request.isAsync,
     expiresAtMs: nowMs + queue.timeoutMs,
   }
 }
@@ -73,12 +72,10 @@ export function createTicket(
 /** Updates a new asynchronous ticket with the rows of its open list, and throws if the player cannot take another seat. */
 export function admitAsyncTicket(ticket: Offer, open: ListedMatches, queue: Queue, nowMs: number): Offer {
   const { userId, request, isFromBackend } = ticket
-  if (!ticket.history) return ticket
-
-  const history = makeRoomForSeat(ticket.history, userId, open, nowMs)
+  const history = ticket.history && makeRoomForSeat(ticket.history, userId, open, nowMs)
   if (!isFromBackend && request.lobby === undefined && hasAsyncOpponents(queue))
     checkUnplayedSeats(open.matches, userId, queue, nowMs)
-  return { ...ticket, history }
+  return { ...ticket, history, isLongLived: true }
 }
 
 /**

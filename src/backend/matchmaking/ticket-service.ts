@@ -90,8 +90,7 @@ export class TicketService {
    * that the request leads to, this returns that seat's ticket and writes nothing.
    */
   async create(command: CreateTicket, context: RequestContext, charge?: () => void): Promise<TicketState> {
-    const { queues, rows, ticketRows, guardTicket, findRegion, runIdIfConnected, lobbies, leases } =
-      this.#deps
+    const { queues, rows, ticketRows, guardTicket, findRegion, lobbies, leases } = this.#deps
     const { deadline } = context
     const queue = queues.get(command.request.queue)
     if (!queue)
@@ -128,8 +127,7 @@ export class TicketService {
         const ticket = request.lobby === undefined ? created : await lobbies.claim(attempt, created, queue)
         if (!current || !isUnused(current.ticket)) charge?.()
 
-        const server = queue.isAsync ? undefined : runIdIfConnected(command.userId)
-        return ticketRows.write(attempt, current?.ticket, { ...ticket, server, trace: deadline.span?.trace })
+        return ticketRows.write(attempt, current?.ticket, { ...ticket, trace: deadline.span?.trace })
       })
       if (isExistingSeat) return state
       if (request.lobby !== undefined && state.status === 'waiting')
@@ -154,15 +152,16 @@ export class TicketService {
     queue: Queue,
     readOpen: ReadOpenMatches,
   ): Promise<Offer | TicketState> {
-    const { lobbies, runtime } = this.#deps
+    const { lobbies, runIdIfConnected, runtime } = this.#deps
     const { userId } = command
     const nowMs = runtime.wallNowMs()
-    if (!queue.isAsync || !current) return createTicket(current, command, request, queue, nowMs)
+    if (!queue.isAsync)
+      return { ...createTicket(current, command, request, queue, nowMs), server: runIdIfConnected(userId) }
 
-    const openIds = addMatch(current)?.openMatchIds ?? []
+    const openIds = (current && addMatch(current))?.openMatchIds ?? []
     const targetId = lobbies.targetId(request)
     const targetOrLastMatch =
-      targetId && openIds.includes(targetId) ? await attempt.readMatch(targetId) : current.match
+      targetId && openIds.includes(targetId) ? await attempt.readMatch(targetId) : current?.match
     const seat = targetOrLastMatch && this.#findSeat([targetOrLastMatch], userId, request)
     if (seat) return seat
 

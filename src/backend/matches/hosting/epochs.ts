@@ -104,7 +104,8 @@ export function advanceWait(match: PlacingMatch, event: WaitEvent, context: Wait
     hasStarted(match) ? closeMatch(match, 'server_lost', nowMs) : cancelStart(match, reason)
 
   if (event.kind === 'ready') return runOnGameServer(match, JSON.stringify(event.server), nowMs)
-  if (event.kind === 'starting') return withWait(match, { ...current, step: 'starting', stepMs: remainingMs })
+  if (event.kind === 'starting')
+    return { ...match, wait: { ...current, step: 'starting', stepMs: remainingMs } }
   if (event.kind === 'rejected' && !hasStarted(match))
     return match.lobby
       ? giveUp('rejected')
@@ -128,7 +129,7 @@ export function advanceWait(match: PlacingMatch, event: WaitEvent, context: Wait
   if (!hasStarted(match) || remainingMs === 0) return giveUp('no_capacity')
   const backoffMs = (Math.min(MAX_ROUND_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** rounds) * (1 + jitter)) / 2
   const stepMs = Math.min(remainingMs, Math.ceil(wait.retryAfterMs + backoffMs))
-  return withWait(match, { ...wait, step: 'backing-off', stepMs, rounds: rounds + 1 })
+  return { ...match, wait: { ...wait, step: 'backing-off', stepMs, rounds: rounds + 1 } }
 }
 
 function beginEpoch(
@@ -156,8 +157,4 @@ function addEpoch(hosting: Hosting, region: string, nowMs: number): Hosting {
   const number = (epochs.at(-1)?.number ?? 0) + 1
   const kept = epochs.filter((epoch) => epoch.isAllocated || epoch.number > number - RECENT_EPOCHS)
   return { ...hosting, epochs: [...kept, { number, region, startedAtMs: nowMs, isAllocated: false }] }
-}
-
-function withWait(match: PlacingMatch, wait: Wait): PlacingMatch {
-  return { ...match, wait }
 }

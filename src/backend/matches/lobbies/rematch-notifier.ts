@@ -52,8 +52,7 @@ export class RematchNotifier {
 
     const ended = await localMatches.change(rematch.endedMatchId, { decide }, deadline)
     this.#sent.set(lobby.matchId, offer.revision)
-    // Every write to an asynchronous match reaches its watchers.
-    if (!ended || !shouldBroadcast || ended.isAsync) return
+    if (!ended || !shouldBroadcast) return
 
     for (const member of currentMembers(ended)) {
       // The ticket of a player who has withdrawn leads to the lobby instead of the ended match.
