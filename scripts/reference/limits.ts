@@ -20,8 +20,8 @@ import { MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '../../src/backend/live/p
 import * as asyncMatch from '../../src/backend/matches/async/async-match.ts'
 import { MAX_FAILOVERS, MAX_FAILURES } from '../../src/backend/matches/hosting/epochs.ts'
 import { UPDATE_BURST, UPDATE_INTERVAL_MS } from '../../src/backend/matches/lobbies/lobby-update.ts'
-import { LOBBY_DURATION_MS, MAX_JOINS_PER_PLAYER } from '../../src/backend/matches/lobbies/lobby.ts'
-import { REMATCH_WINDOW_MS } from '../../src/backend/matches/lobbies/rematch.ts'
+import { MAX_JOINS_PER_PLAYER } from '../../src/backend/matches/lobbies/lobby.ts'
+import { ASYNC_POLICY, LIVE_POLICY } from '../../src/backend/matches/policy.ts'
 import { MAX_EVENT_LOG_BYTES, MAX_LOG_BYTES } from '../../src/backend/matches/log/match-log.ts'
 import * as match from '../../src/backend/matches/match-config.ts'
 import { SAVES_PER_SECOND, UPDATES_PER_SECOND } from '../../src/backend/matches/match-state.ts'
@@ -210,10 +210,10 @@ const SUBJECTS: readonly Subject[] = [
         rate({ burstUnits: UPDATE_BURST, msPerUnit: UPDATE_INTERVAL_MS }),
         problem('rate_limited'),
       ],
-      ['Time to start a live lobby', time(LOBBY_DURATION_MS), 'The lobby ends as `expired`.'],
+      ['Time to start a live lobby', time(LIVE_POLICY.lobbyMs), 'The lobby ends as `expired`.'],
       [
         'Time to start the rematch of a live match',
-        `${time(REMATCH_WINDOW_MS)} after the end`,
+        `${time(LIVE_POLICY.lobbyMs)} after the end`,
         problem('lobby_closed'),
       ],
       [
@@ -353,7 +353,7 @@ const SUBJECTS: readonly Subject[] = [
         time(asyncMatch.MAX_WAIT_FOR_OTHERS_MS),
         'Leaving is then free.',
       ],
-      ['A lobby or a rematch offer', time(asyncMatch.ASYNC_LOBBY_MS), 'It expires.'],
+      ['A lobby or a rematch offer', time(ASYNC_POLICY.lobbyMs), 'It expires.'],
       [
         "Time since a player's last move or departure",
         time(asyncMatch.MAX_IDLE_MS),

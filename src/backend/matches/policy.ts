@@ -3,6 +3,10 @@ import { ASYNC_MATCH_TTL_MS, LONG_TTL_MS, MAX_IDLE_MS } from './async/async-matc
 
 /** The values in which live and asynchronous matches differ. */
 export interface MatchPolicy {
+  /** How long a lobby or a rematch offer lasts. This also limits how long offers can extend an ended match's retention. */
+  readonly lobbyMs: number
+  /** How long the matcher can look for players of similar skill, before a ticket joins its pool's waiting lobby. */
+  readonly waitingLobbyAfterMs: number
   /** If set, a match expires this long after a player's last event, instead of after its queue's maximum duration. */
   readonly maxIdleMs?: number
   /** The shortest time between the polls that cover a lost message. */
@@ -21,6 +25,8 @@ export interface MatchPolicy {
 }
 
 export const LIVE_POLICY: MatchPolicy = {
+  lobbyMs: 30 * 60_000,
+  waitingLobbyAfterMs: Infinity,
   minPollMs: 2_000,
   minTimerDelayMs: 200,
   timerFailure: { maxMs: 15 * 60_000, maxRetryMs: 40_000 },
@@ -31,6 +37,8 @@ export const LIVE_POLICY: MatchPolicy = {
 
 /** One player can have 50 asynchronous matches, so each gets a smaller share of the server and the store. */
 export const ASYNC_POLICY: MatchPolicy = {
+  lobbyMs: 14 * 24 * 3_600_000,
+  waitingLobbyAfterMs: 3_000,
   maxIdleMs: MAX_IDLE_MS,
   minPollMs: 30_000,
   minTimerDelayMs: 10_000,

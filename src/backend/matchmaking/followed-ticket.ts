@@ -5,6 +5,7 @@ import type { Deadline, Priority, Runtime } from '../../base/runtime-port.ts'
 import type { BackgroundWork } from '../matches/background-work.ts'
 import type { LocalMatch } from '../matches/local-match.ts'
 import type { LocalMatches } from '../matches/local-matches.ts'
+import { policyOf } from '../matches/policy.ts'
 import { isBefore, type TicketPosition } from '../matches/routing/ticket-position.ts'
 import type { OutageMonitor } from '../regions/outages/outage-monitor.ts'
 import { offerKey, type OfferSender } from './offers.ts'
@@ -19,7 +20,6 @@ import {
   positionOf,
   type TicketState,
 } from './ticket.ts'
-import { WAITING_LOBBY_AFTER_MS } from './waiting-lobby.ts'
 
 export const WAITING_POLL_MS = 2_000
 const IDLE_POLL_MS = 30_000
@@ -308,7 +308,7 @@ export class FollowedTicket {
     if (this.#state?.status !== 'waiting') return IDLE_POLL_MS
     // The second poll of an asynchronous ticket seats it in the waiting lobby.
     if (this.#isAttended)
-      return this.#state.ticket.request?.isAsync ? WAITING_LOBBY_AFTER_MS / 2 : WAITING_POLL_MS
+      return Math.min(WAITING_POLL_MS, policyOf(this.#state.ticket.request ?? {}).waitingLobbyAfterMs / 2)
     return between(this.#deps.runtime.random('ticket-polls'), IDLE_POLL_MS / 2, 1.5 * IDLE_POLL_MS)
   }
 

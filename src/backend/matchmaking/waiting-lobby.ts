@@ -1,17 +1,15 @@
 // In an asynchronous queue, a player who finds nobody gets a seat in the pool's one waiting lobby, and can go offline.
 import type { Runtime } from '../../base/runtime-port.ts'
-import { ASYNC_LOBBY_MS, ASYNC_MATCH_TTL_MS } from '../matches/async/async-match.ts'
+import { ASYNC_MATCH_TTL_MS } from '../matches/async/async-match.ts'
 import { ifUnsupported } from '../matches/errors.ts'
 import { closeMatch, draftMatch, openLobby } from '../matches/life-cycle.ts'
 import type { Attempt } from '../matches/match-rows.ts'
 import type { Match } from '../matches/match.ts'
+import { policyOf } from '../matches/policy.ts'
 import { MAX_MEMBERS } from '../matches/roster.ts'
 import type { Versioned } from '../matches/versioned-rows.ts'
 import type { Queue } from './queue.ts'
 import { isClaimable, type TicketRequest, type TicketState } from './ticket.ts'
-
-/** How long the matcher can look for players of similar skill. */
-export const WAITING_LOBBY_AFTER_MS = 3_000
 
 const UNREADABLE = { status: 'unreadable' } as const
 
@@ -25,8 +23,8 @@ export function poolKey({ queue, pool }: Pick<TicketRequest, 'queue' | 'pool'>):
 
 export function needsWaitingLobby(state: TicketState, nowMs: number): boolean {
   const { request, createdAtMs } = state.ticket
-  if (!request?.isAsync || request.lobby !== undefined) return false
-  return isClaimable(state) && Math.abs(nowMs - createdAtMs) >= WAITING_LOBBY_AFTER_MS
+  if (!request || request.lobby !== undefined) return false
+  return isClaimable(state) && Math.abs(nowMs - createdAtMs) >= policyOf(request).waitingLobbyAfterMs
 }
 
 export function isWaitingLobby(match: Match, request: TicketRequest): boolean {
@@ -73,7 +71,7 @@ export async function openWaitingLobby(
   }
   const lobby = openLobby(draftMatch(row.matchId, queue, pool, regions, []), {
     isPublic: true,
-    expiresAtMs: runtime.wallNowMs() + ASYNC_LOBBY_MS,
+    expiresAtMs: runtime.wallNowMs() + policyOf(queue).lobbyMs,
     admitsStrangers: false,
   })
   return attempt.writeMatch(undefined, lobby)

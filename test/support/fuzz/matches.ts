@@ -9,7 +9,7 @@ import {
 } from '../../../src/backend/schemas/match.ts'
 import { spectatedMatchResponse } from '../../../src/backend/schemas/spectator.ts'
 import type { Offer } from '../../../src/backend/matchmaking/ticket.ts'
-import { WAITING_LOBBY_AFTER_MS } from '../../../src/backend/matchmaking/waiting-lobby.ts'
+import { ASYNC_POLICY } from '../../../src/backend/matches/policy.ts'
 import type { Match, PendingTask } from '../../../src/backend/matches/match.ts'
 import { parseMatchMessage } from '../../../src/backend/matches/routing/match-message.ts'
 import { pendingTask } from '../../../src/backend/matches/tasks/task.ts'
@@ -34,7 +34,7 @@ const MATCH_DELAY_MS = 300
 /** Long enough for a server to check each match that it follows. */
 const FOLLOW_TICK_MS = 500
 /** Long enough for the poll of a waiting ticket that seats it in its pool's waiting lobby. */
-const WAITING_LOBBY_DELAY_MS = 2 * WAITING_LOBBY_AFTER_MS
+const WAITING_LOBBY_DELAY_MS = 2 * ASYNC_POLICY.waitingLobbyAfterMs
 
 interface UnusedMatch {
   readonly userId: string

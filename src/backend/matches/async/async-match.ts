@@ -13,8 +13,6 @@ export const MAX_UNPLAYED_SEATS = 3
 export const QUIT_SEAT_MS = DAY_MS
 /** The longest time for which other players can tie up such a seat. */
 export const MAX_WAIT_FOR_OTHERS_MS = 3_600_000
-/** How long a lobby or a rematch offer lasts. */
-export const ASYNC_LOBBY_MS = 14 * DAY_MS
 /** A match expires this long after a player's last event. */
 export const MAX_IDLE_MS = 30 * DAY_MS
 export const MAX_DURATION_MS = 365 * DAY_MS

@@ -1,11 +1,10 @@
-import { ASYNC_LOBBY_MS } from '../async/async-match.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { draftMatch, openLobby } from '../life-cycle.ts'
 import type { MatchConfig } from '../match-config.ts'
 import { acceptsBackfill, type LobbyMatch, type Match, type Member } from '../match.ts'
+import { policyOf } from '../policy.ts'
 import { currentMembers, findTeam, isCurrentMember, MAX_MEMBERS } from '../roster.ts'
 
-export const LOBBY_DURATION_MS = 30 * 60_000
 /** Keeps one player from using up `MAX_MEMBERS` by leaving and rejoining. */
 export const MAX_JOINS_PER_PLAYER = 20
 
@@ -20,7 +19,7 @@ export function createLobby(
   const draft = draftMatch(matchId, config, pool, regions, [host])
   return openLobby(draft, {
     code,
-    expiresAtMs: host.joinedAtMs + (config.isAsync ? ASYNC_LOBBY_MS : LOBBY_DURATION_MS),
+    expiresAtMs: host.joinedAtMs + policyOf(config).lobbyMs,
     admitsStrangers: config.backfillsPrivate,
   })
 }

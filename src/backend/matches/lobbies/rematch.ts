@@ -1,5 +1,4 @@
 import { v5 } from 'uuid'
-import { ASYNC_LOBBY_MS } from '../async/async-match.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { draftMatch, openLobby } from '../life-cycle.ts'
 import { checkReader, checkStarted } from '../match-access.ts'
@@ -13,11 +12,10 @@ import {
   type Member,
   type RematchOffer,
 } from '../match.ts'
+import { policyOf } from '../policy.ts'
 import { currentMembers, findMember, isCurrentMember } from '../roster.ts'
 import { checkPlayerCount } from './lobby.ts'
 
-/** Also limits how long offers can extend the retention of an ended match. */
-export const REMATCH_WINDOW_MS = 30 * 60_000
 /** Differs from the namespace of codes, so that no code leads to a rematch. */
 const MATCH_ID_NAMESPACE = 'b3a9e6d4-51c7-4f28-8e0a-7d46c1f92b85'
 
@@ -48,14 +46,11 @@ export function checkInvitation(row: Match | undefined, matchId: string, userId:
 /** The lobby is stored empty before any ticket claims it. Otherwise, a canceled claim would void its only ID. */
 export function createRematchLobby(ended: EndedMatch, config: MatchConfig, nowMs: number): LobbyMatch {
   if (!isInRematchWindow(ended, nowMs))
-    throw new MatchRejectedError(
-      'lobby_closed',
-      `A rematch must start within ${ended.isAsync ? '14 days' : '30 minutes'} of the end.`,
-    )
+    throw new MatchRejectedError('lobby_closed', 'It is too late for a rematch. Create a new lobby instead.')
   checkPlayerCount(ended, config)
 
-  const { matchId, queue, teams, teamSize, isAsync, pool, regions, settingsJson, summaryJson } = ended
-  const draft = draftMatch(rematchId(matchId), { name: queue, teams, teamSize, isAsync }, pool, regions, [])
+  const { matchId, queue, pool, regions, settingsJson, summaryJson } = ended
+  const draft = draftMatch(rematchId(matchId), { ...ended, name: queue }, pool, regions, [])
   return openLobby(
     { ...draft, settingsJson },
     {
@@ -107,6 +102,6 @@ function isInRematchWindow(ended: EndedMatch, nowMs: number): boolean {
   return nowMs < windowEndMs(ended)
 }
 
-function windowEndMs({ endedAtMs, isAsync }: EndedMatch): number {
-  return endedAtMs + (isAsync ? ASYNC_LOBBY_MS : REMATCH_WINDOW_MS)
+function windowEndMs(ended: EndedMatch): number {
+  return ended.endedAtMs + policyOf(ended).lobbyMs
 }
