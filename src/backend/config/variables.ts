@@ -1,31 +1,13 @@
-import { type CleanedEnv, str } from 'envalid'
+import { type CleanedEnv, makeExactValidator as validator, str } from 'envalid'
 import { SCORE_WRITERS } from '../auth/score-access.ts'
 import { LOG_LEVELS } from '../../base/logger-port.ts'
 import { PLACEMENT_POLICY_NAMES } from '../regions/placement/policies.ts'
 import { DEFAULT_INSTANCE, MAX_CAPACITY } from '../regions/region.ts'
 import { SESSION_POLICIES } from '../sessions/session.ts'
 import { CONSISTENCIES } from '../storage/cassandra/options.ts'
-import {
-  bool,
-  contactPoints,
-  decimal,
-  host,
-  hostAndPort,
-  hosts,
-  instanceId,
-  integer,
-  keyspace,
-  issuer,
-  location,
-  oneOf,
-  playerKey,
-  port,
-  regionName,
-  replication,
-  seconds,
-  url,
-  webhookSecrets,
-} from './validators.ts'
+import * as parse from '../../platform/config/parsers.ts'
+import { contactPoints, keyspace, replication } from './cassandra-parsers.ts'
+import { hosts, instanceId, issuer, location, playerKey, regionName, webhookSecrets } from './parsers.ts'
 
 // `npm run docs:reference` generates `.env.example` and docs/reference/settings.md from these envalid
 // specs. If an optional variable has a fallback, end its `desc` with "Default: ...".
@@ -35,14 +17,26 @@ export const DEFAULT_DATA_DIR = './data'
 const HOUR_SECONDS = 3600
 const DAY_SECONDS = 24 * HOUR_SECONDS
 
-const timeout = seconds({ min: 0.1, max: 300 })
-const heartbeatInterval = seconds({ min: 0.1, max: HOUR_SECONDS })
-const failoverDelay = seconds({ min: 1, max: 7 * DAY_SECONDS, allowZero: true })
-const sessionTtl = seconds({ min: 1, max: 30 * DAY_SECONDS, allowZero: true })
-const capacity = integer({ min: 1, max: MAX_CAPACITY })
-const socketLimit = integer({ min: 1, max: 1_000_000 })
-const proxyCount = integer({ min: 0, max: 10 })
-const relocationRate = integer({ min: 1, max: 10_000 })
+// envalid's built-in validators are unsuitable: `num` reads "5m" as 5, `port` rejects 0, `bool` and `choices` are
+// case-sensitive, and `url` accepts "localhost:8080".
+const bool = validator(parse.booleanValue)
+const host = validator(parse.host)
+const url = validator(parse.serverUrl)
+const integer = (min: number, max: number) => validator(parse.wholeNumber(min, max))
+const oneOf = <const Name extends string>(names: readonly Name[]) => validator(parse.oneOf(names))
+const seconds = (min: number, max: number, { allowZero = false } = {}) =>
+  validator((value) => parse.seconds(min, max, allowZero)(value) / 1000)
+
+const port = integer(0, parse.MAX_PORT)
+const timeout = seconds(0.1, 300)
+const heartbeatInterval = seconds(0.1, HOUR_SECONDS)
+const failoverDelay = seconds(1, 7 * DAY_SECONDS, { allowZero: true })
+const sessionTtl = seconds(1, 30 * DAY_SECONDS, { allowZero: true })
+const storageWait = seconds(0.1, DAY_SECONDS)
+const capacity = integer(1, MAX_CAPACITY)
+const socketLimit = integer(1, 1_000_000)
+const proxyCount = integer(0, 10)
+const relocationRate = integer(1, 10_000)
 
 const STORED_WITH_DATA =
   'This setting is saved in the store, and a server that is configured with a different value does not start. To change the stored value, run `gamemesh settings --apply`.'
@@ -50,11 +44,11 @@ const STORED_WITH_DATA =
 const common = {
   HOST: host({ default: '0.0.0.0', desc: 'Address to listen on.' }),
   PORT: port({ default: 8080, desc: 'Port to listen on. Use 0 for any free port.' }),
-  ALLOWED_HOSTS: hosts({
+  ALLOWED_HOSTS: validator(hosts)({
     default: undefined,
     desc: 'Comma-separated domain names that this server accepts in the Host header, such as `game.example,main.default.svc`. Other names get a 421 response. IP addresses, names without a dot, and the hosts in PUBLIC_URL and PLAYER_URL are always allowed.',
   }),
-  REGION: regionName({
+  REGION: validator(regionName)({
     default: undefined,
     desc: "Name of this server's region: 1 to 32 characters from `a-z`, `0-9` and `-`. The name `main` is reserved for the main server. Default: `main` on the main server; required on a regional server",
   }),
@@ -62,11 +56,11 @@ const common = {
     default: undefined,
     desc: 'Whether this is the main server: `true` or `false`. Default: `true` unless MAIN_SERVER_URL is set',
   }),
-  INSTANCE_ID: instanceId({
+  INSTANCE_ID: validator(instanceId)({
     default: DEFAULT_INSTANCE,
     desc: 'Identifies this server when its region has more than one.',
   }),
-  MESH_ADDRESS: hostAndPort({
+  MESH_ADDRESS: validator(parse.peerAddress)({
     default: undefined,
     desc: "Address (`host:port`) where other servers reach this server over the mesh. Servers use the mesh to detect failures quickly. Set this variable only if there is a firewall or NAT between servers. Default: HOST or this machine's first address, with any free port",
   }),
@@ -90,7 +84,7 @@ const common = {
     default: 10,
     desc: 'How long the server waits for in-flight requests after SIGTERM or Ctrl-C.',
   }),
-  PLAYER_KEY: playerKey({
+  PLAYER_KEY: validator(playerKey)({
     default: undefined,
     desc: "Key that verifies player tokens (JWT): either your login service's HS256 secret (or two, separated by a comma, during a rotation) or the `https://` URL of its public keys (JWKS). Setting it turns on authentication for the whole cluster. Default: no authentication",
   }),
@@ -98,7 +92,7 @@ const common = {
     default: undefined,
     desc: 'Audience (`aud`) that player tokens must have. Required if PLAYER_KEY is a URL.',
   }),
-  PLAYER_ISSUER: issuer({
+  PLAYER_ISSUER: validator(issuer)({
     default: undefined,
     desc: 'Issuer (`iss`) that player tokens must have, compared exactly. Requires PLAYER_KEY. Default: any issuer',
   }),
@@ -126,7 +120,7 @@ const common = {
     default: 0,
     desc: `How long a session lasts without a heartbeat from the player. With 0, sessions never expire. ${STORED_WITH_DATA}`,
   }),
-  SESSION_RETENTION_DAYS: decimal({ min: 0, max: 3650 })({
+  SESSION_RETENTION_DAYS: validator(parse.decimal(0, 3650))({
     default: 0,
     desc: 'How many days an ended session is kept before it is deleted. With 0, sessions are kept forever. If servers have different values, the shortest period applies.',
   }),
@@ -138,7 +132,7 @@ const common = {
     default: undefined,
     desc: 'Path to the JSON file that defines the matchmaking queues, or to a folder that contains `queues.json` and its rules modules; see docs/build/matchmaking.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose without its public file provide the queues `duel` and `cards`',
   }),
-  MATCH_WEBHOOK_SECRET: webhookSecrets({
+  MATCH_WEBHOOK_SECRET: validator(webhookSecrets)({
     default: undefined,
     desc: 'Secret that signs requests to your allocator and webhook receiver: at least 24 random bytes in base64, with an optional `whsec_` prefix. Use `new,old` during a rotation. Required if a queue has an allocator or a webhook.',
   }),
@@ -184,14 +178,14 @@ const regional = {
     default: undefined,
     desc: "Number of active sessions that this server adds to its region's capacity. When the region is full, the main server places sessions elsewhere. Default: no limit",
   }),
-  REGION_LOCATION: location({
+  REGION_LOCATION: validator(location)({
     default: undefined,
     desc: 'Latitude and longitude of the region, such as `50.1,8.7`. Used by the `latency`, `geo` and `balanced` policies. Default: unknown',
   }),
 }
 
 const embedded = {
-  STORAGE_WAIT_SECONDS: seconds({ min: 0.1, max: DAY_SECONDS })({
+  STORAGE_WAIT_SECONDS: storageWait({
     default: 15,
     desc: 'How long a starting server waits for Cassandra to accept connections and have a quorum. After that, it exits with an error.',
   }),
@@ -202,11 +196,11 @@ const embedded = {
 }
 
 const cassandra = {
-  CASSANDRA_HOSTS: contactPoints({
+  CASSANDRA_HOSTS: validator(contactPoints)({
     default: ['localhost:9042'],
     desc: 'Comma-separated contact points. The port defaults to 9042.',
   }),
-  CASSANDRA_KEYSPACE: keyspace({
+  CASSANDRA_KEYSPACE: validator(keyspace)({
     default: 'game_backend',
     desc: 'Keyspace name. The server creates the keyspace and its tables if they do not exist.',
   }),
@@ -224,7 +218,7 @@ const cassandra = {
     default: undefined,
     desc: 'Data center to query first. Default: the data center of the first host that responds',
   }),
-  CASSANDRA_REPLICATION: replication({
+  CASSANDRA_REPLICATION: validator(replication)({
     default: { class: 'SimpleStrategy', replication_factor: 1 },
     example: 'SimpleStrategy:1',
     desc: 'Replication for a new keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` or a CQL map. Surviving the loss of a site takes three data centers; see docs/operate/multi-site.md.',

@@ -14,11 +14,6 @@ export interface LoadedEnvironment {
   readonly invalidLines: readonly number[]
 }
 
-/** `.env` exists but cannot be read. */
-export class EnvFileError extends Error {
-  override readonly name = 'EnvFileError'
-}
-
 /**
  * Merges `process.env` with the `.env` file in `directory`. `process.env` takes precedence. No other module reads
  * `process.env`.
@@ -55,8 +50,8 @@ export function copyToProcessEnv(variables: Environment): void {
 }
 
 /** Whether an npm script started this process. */
-export function startedByNpm(variables: Environment = process.env): boolean {
-  return variables['npm_lifecycle_event'] !== undefined
+export function startedByNpm(): boolean {
+  return process.env['npm_lifecycle_event'] !== undefined
 }
 
 /**
@@ -65,8 +60,8 @@ export function startedByNpm(variables: Environment = process.env): boolean {
  */
 export const SUPERVISED = 'GAMEMESH_SUPERVISED'
 
-export function isSupervised(variables: Environment = process.env): boolean {
-  return variables[SUPERVISED] === 'true'
+export function isSupervised(): boolean {
+  return process.env[SUPERVISED] === 'true'
 }
 
 function readEnvFile(path: string): string {
@@ -74,7 +69,7 @@ function readEnvFile(path: string): string {
     return readFileSync(path, 'utf8').replace(/^\uFEFF/, '')
   } catch (error) {
     if (isError(error) && 'code' in error && error.code === 'ENOENT') return ''
-    throw new EnvFileError(`${path} cannot be read: ${errorMessage(error)}`, { cause: error })
+    throw new Error(`${path} cannot be read: ${errorMessage(error)}`, { cause: error })
   }
 }
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { EnvFileError, readEnvironment } from '../../../../src/platform/config/env.ts'
+import { readEnvironment } from '../../../../src/platform/config/env.ts'
 import { findUnreadableFiles } from '../../../../src/backend/config/cross-variable-rules.ts'
 
 let folder: string
@@ -56,7 +56,7 @@ describe('.env', () => {
   it('[CFG-13] is named in the error if it cannot be read', () => {
     const broken = join(folder, 'broken')
     mkdirSync(join(broken, '.env'), { recursive: true })
-    expect(() => readEnvironment(broken, {})).toThrow(EnvFileError)
+    expect(() => readEnvironment(broken, {})).toThrow(/\.env cannot be read: /)
     expect(() => readEnvironment(broken, {})).toThrow(join(broken, '.env'))
   })
 })
