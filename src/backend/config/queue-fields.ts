@@ -1,6 +1,7 @@
+import { z } from 'zod'
 import { MAX_MATCH_PLAYERS } from '../matches/match-config.ts'
 import { DEFAULT_AWAY_MS } from '../matches/presence/presence.ts'
-import { MAX_SKILL, type Queue, type WideningLimit } from '../matchmaking/queue.ts'
+import { MAX_SKILL, type WideningLimit } from '../matchmaking/queue.ts'
 
 // `npm run docs:reference` generates docs/reference/queues.md from these fields. If a field has no constant default, end
 // its description with "Default: ...".
@@ -16,59 +17,48 @@ const MAX_SERVER_TIMEOUT_SECONDS = 600
 const MAX_AWAY_SECONDS = 600
 
 interface Rule<T> {
-  readonly isValid: (value: unknown) => value is T
+  readonly schema: z.ZodType<T>
   readonly expected: string
 }
 
 function number(min: number, max: number): Rule<number> {
-  return {
-    isValid: (value): value is number => typeof value === 'number' && value >= min && value <= max,
-    expected: `a number from ${min} to ${max}`,
-  }
+  return { schema: z.number().min(min).max(max), expected: `a number from ${min} to ${max}` }
 }
 
 export function integer(min: number, max: number): Rule<number> {
-  return {
-    isValid: (value): value is number => Number.isInteger(value) && number(min, max).isValid(value),
-    expected: min === max ? String(min) : `an integer from ${min} to ${max}`,
-  }
+  const expected = min === max ? String(min) : `an integer from ${min} to ${max}`
+  return { schema: z.int().min(min).max(max), expected }
 }
 
 function wideningLimit(max: number): Rule<WideningLimit> {
+  const limit = z.number().min(0).max(max)
   return {
-    isValid: (value): value is WideningLimit =>
-      Array.isArray(value) &&
-      value.length === 2 &&
-      number(0, max).isValid(value[0]) &&
-      number(value[0], max).isValid(value[1]),
+    schema: z.tuple([limit, limit]).refine(([initial, final]) => initial <= final),
     expected: `a pair [initial, final] of numbers from 0 to ${max}, with the smaller number first`,
   }
 }
 
-const BOOLEAN: Rule<boolean> = { isValid: (value) => typeof value === 'boolean', expected: 'true or false' }
+const BOOLEAN = { schema: z.boolean(), expected: 'true or false' }
+const TICKETS_BY = { schema: z.enum(['player', 'operator']), expected: '"player" or "operator"' }
 
-const PATH: Rule<string> = {
-  isValid: (value): value is string => typeof value === 'string' && value !== '',
+const PATH = {
+  schema: z.string().refine((path) => path !== ''),
   expected: 'the path of a JavaScript or TypeScript module, relative to this file',
 }
 
-const TICKETS_BY: Rule<Queue['ticketsBy']> = {
-  isValid: (value) => value === 'player' || value === 'operator',
-  expected: '"player" or "operator"',
-}
-
-const WEBHOOK_URL: Rule<string> = {
-  isValid(value): value is string {
-    const url = typeof value === 'string' && !/[{}]/.test(value) ? URL.parse(value) : null
-    return url !== null && /^https?:$/.test(url.protocol) && !url.username && !url.password
-  },
+const WEBHOOK_URL = {
+  schema: z.string().refine(isWebhookUrl),
   expected: 'an http:// or https:// URL without a username or password',
 }
 
-const ALLOCATOR_URL: Rule<string> = {
-  isValid: (value): value is string =>
-    typeof value === 'string' && WEBHOOK_URL.isValid(value.replaceAll('{region}', 'eu')),
+const ALLOCATOR_URL = {
+  schema: z.string().refine((url) => isWebhookUrl(url.replaceAll('{region}', 'eu'))),
   expected: `${WEBHOOK_URL.expected}; the only placeholder is {region}`,
+}
+
+function isWebhookUrl(value: string): boolean {
+  const url = /[{}]/.test(value) ? null : URL.parse(value)
+  return url !== null && /^https?:$/.test(url.protocol) && !url.username && !url.password
 }
 
 interface Field<T> extends Rule<T> {

@@ -77,9 +77,9 @@ function parseQueue(
   report: (message: string) => void,
 ): Queue {
   function read<Key extends FieldName>(key: Key, field = QUEUE_FIELDS[key]): FieldValues[Key] {
-    const value = settings[key]
-    if (field.isValid(value)) return value
-    if (value !== undefined) report(`${key} must be ${field.expected}`)
+    const { success, data } = field.schema.safeParse(settings[key])
+    if (success) return data
+    if (settings[key] !== undefined) report(`${key} must be ${field.expected}`)
     return field.fallback
   }
 

@@ -1,53 +1,85 @@
-import { isInteger, isObject, tryParseJson } from '../../../base/exact-json.ts'
+import { z } from 'zod'
+import { tryParseJson } from '../../../base/exact-json.ts'
 import type { Outage, PeerOutages } from '../outages/outages.ts'
-import { isValidLocation, type Location } from '../location.ts'
+import { isValidLocation } from '../location.ts'
 import { isRegionName, MAX_CAPACITY, type RegionRegistration } from '../region.ts'
 
-/** What a server publishes about itself in the registry and the mesh. */
-export interface ServerDescriptor extends RegionRegistration {
-  readonly role: 'main' | 'regional'
+const url = z.string().refine((value) => URL.canParse(value))
+const count = z.int().min(0).max(MAX_CAPACITY)
+
+const registrationFields = {
+  region: z.string().refine(isRegionName),
+  instance: z.string(),
+  baseUrl: url,
+  playerUrl: url.exactOptional(),
+  intervalMs: z.number(),
+  capacity: count.exactOptional(),
+  activeSessions: count.exactOptional(),
+  countedAt: z.number().exactOptional(),
+  draining: z.boolean(),
+  // Unknown fields must be dropped, because a location is copied into API responses as is.
+  location: z.object({ latitude: z.number(), longitude: z.number() }).refine(isValidLocation).exactOptional(),
+  acceptsBatches: z.boolean().exactOptional(),
+  isAuthenticated: z.boolean(),
+} satisfies Record<keyof RegionRegistration, z.ZodType>
+
+const serverDescriptor = z.object({
+  ...registrationFields,
+  role: z.enum(['main', 'regional']),
   /** The version of Gamemesh. Absent for a server that is known only from its registrations. */
-  readonly version?: string
+  version: z.string().exactOptional(),
   /** Identifies one run of the server. Unlike the server's name, it changes with each restart. */
-  readonly runId?: string
+  runId: z.string().exactOptional(),
   /**
    * True if this server needs change events from its peers, because its clients subscribe to session updates.
    */
-  readonly hasFeeds?: boolean
+  hasFeeds: z.boolean().exactOptional(),
   /**
    * When the server last started or canceled the drain of a region. Peers reread the registry as soon as this
    * value changes.
    */
-  readonly drainedAt?: number
+  drainedAt: z.number().exactOptional(),
   /** The digest of each queue's definition, by name. Absent if matchmaking is off. */
-  readonly queueDigests?: Readonly<Record<string, string>>
+  queueDigests: z.record(z.string(), z.string()).exactOptional(),
   /** How long the server keeps ended sessions. Absent if it keeps them forever. */
-  readonly retentionMs?: number
+  retentionMs: z.number().exactOptional(),
   /** The `HealthProblem` that makes the server unhealthy. Absent if it is healthy. */
-  readonly problem?: string
-}
+  problem: z.string().exactOptional(),
+})
+
+/** What a server publishes about itself in the registry and the mesh. */
+export type ServerDescriptor = Readonly<z.infer<typeof serverDescriptor>>
+
+/** Keeps unknown fields, because a new server copies these outages into its own lease. */
+const outageList: z.ZodType<readonly Outage[]> = z
+  .looseObject({ startMs: z.number(), endMs: z.number() })
+  .array()
+const renewal = z.object({ renewedAt: z.number(), outages: outageList })
+
+const storedLease = z.object({
+  descriptor: serverDescriptor,
+  /** The address of the server's mesh node. */
+  meshAddress: z.string(),
+  /** The time of the last renewal. Failure detection only checks whether it has changed, so clock skew does not matter there. */
+  renewedAt: z.number(),
+  /** The recent outages of the cluster, which pause match clocks. Absent if the server does not know them. */
+  outages: outageList.exactOptional(),
+  /** Present if the server has recently shed moves or other high-priority calls. */
+  isShedding: z.literal(true).exactOptional(),
+  /** True if the server is healthy, has recently had no trouble with the store, and accepts sessions. */
+  isReliable: z.boolean().exactOptional(),
+  /** True if another server has recently responded to it in the mesh. */
+  isInMesh: z.boolean().exactOptional(),
+  /** How far the server's system clock is ahead of the store's. */
+  clockSkewMs: z.number().exactOptional(),
+  /** The same for the time that the server uses. Absent unless the store or another server has confirmed that time. */
+  timeSkewMs: z.number().exactOptional(),
+})
 
 /** A server's entry in the registry. Each server writes only its own lease. */
-export interface ServerLease {
+export interface ServerLease extends Readonly<z.infer<typeof storedLease>> {
   /** The server's node name in the mesh. */
   readonly name: string
-  readonly descriptor: ServerDescriptor
-  /** The address of the server's mesh node. */
-  readonly meshAddress: string
-  /** The time of the last renewal. Failure detection only checks whether it has changed, so clock skew does not matter there. */
-  readonly renewedAt: number
-  /** The recent outages of the cluster, which pause match clocks. Absent if the server does not know them. */
-  readonly outages?: readonly Outage[]
-  /** Present if the server has recently shed moves or other high-priority calls. */
-  readonly isShedding?: true
-  /** True if the server is healthy, has recently had no trouble with the store, and accepts sessions. */
-  readonly isReliable?: boolean
-  /** True if another server has recently responded to it in the mesh. */
-  readonly isInMesh?: boolean
-  /** How far the server's system clock is ahead of the store's. */
-  readonly clockSkewMs?: number
-  /** The same for the time that the server uses. Absent unless the store or another server has confirmed that time. */
-  readonly timeSkewMs?: number
 }
 
 export interface RegistryContent {
@@ -136,14 +168,19 @@ export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent
       .map(({ name, entry }) => ({ region: name.slice(prefix.length), entry }))
   const regionsWithFlag = (prefix: string) =>
     byRegion(prefix).flatMap(({ region, entry }) => (entry === YES ? region : []))
-  const lastRenewal = tryParseJson(rows.find(({ name }) => name === LAST_RENEWAL)?.entry ?? 'null')
-  const servers = sortedRows.flatMap(parseLeaseRow)
-  const readable = new Set(servers.map(({ name }) => name))
-  const unreadableServers = rows.flatMap(({ name }) => (name.includes(' ') || readable.has(name) ? [] : name))
+  const renewalRow = rows.find(({ name }) => name === LAST_RENEWAL)
+  const lastRenewal = renewalRow && renewal.safeParse(tryParseJson(renewalRow.entry)).data
+  const servers: ServerLease[] = []
+  const unreadableServers: string[] = []
+  for (const { name, entry } of sortedRows.filter((row) => !row.name.includes(' '))) {
+    const lease = storedLease.safeParse(tryParseJson(entry)).data
+    if (lease) servers.push({ ...lease, name })
+    else unreadableServers.push(name)
+  }
   return {
     servers,
     ...(unreadableServers.length > 0 && { unreadableServers }),
-    ...(isRenewal(lastRenewal) && { lastRenewal }),
+    ...(lastRenewal && { lastRenewal }),
     drainedRegions: regionsWithFlag(DRAINED),
     leasedRegions: regionsWithFlag(LEASED),
     removedRegions: regionsWithFlag(REMOVED),
@@ -151,79 +188,7 @@ export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent
   }
 }
 
-function parseLeaseRow({ name, entry }: RegistryRow): ServerLease[] {
-  const lease = tryParseJson(entry)
-  return isStoredLease(lease) ? [{ ...lease, name, descriptor: withPlainLocation(lease.descriptor) }] : []
-}
-
 /** Parses another server's descriptor from JSON, or returns undefined if it is malformed. */
 export function parseServerDescriptor(json: unknown): ServerDescriptor | undefined {
-  const descriptor = typeof json === 'string' ? tryParseJson(json) : undefined
-  return isServerDescriptor(descriptor) ? withPlainLocation(descriptor) : undefined
+  return typeof json === 'string' ? serverDescriptor.safeParse(tryParseJson(json)).data : undefined
 }
-
-/** Drops a location's unknown fields, because it is copied into API responses as is. */
-function withPlainLocation(descriptor: ServerDescriptor): ServerDescriptor {
-  if (!descriptor.location) return descriptor
-  const { latitude, longitude } = descriptor.location
-  return { ...descriptor, location: { latitude, longitude } }
-}
-
-/** Builds a type guard. The compiler requires a check for every field of `T`. Unknown fields are allowed. */
-function createTypeGuard<T>(checks: Record<keyof T, (value: unknown) => boolean>) {
-  const fields = Object.entries<(value: unknown) => boolean>(checks)
-  return (value: unknown): value is T =>
-    isObject(value) && fields.every(([name, check]) => check(value[name]))
-}
-
-const optional = (check: (value: unknown) => boolean) => (value: unknown) =>
-  value === undefined || check(value)
-const isString = (value: unknown) => typeof value === 'string'
-const isBoolean = (value: unknown) => typeof value === 'boolean'
-const isUrl = (value: unknown) => isString(value) && URL.canParse(value)
-const isCount = (value: unknown) => isInteger(value) && value >= 0 && value <= MAX_CAPACITY
-const hasCoordinates = createTypeGuard<Location>({ latitude: Number.isFinite, longitude: Number.isFinite })
-const isLocation = (value: unknown) => hasCoordinates(value) && isValidLocation(value)
-
-const isServerDescriptor = createTypeGuard<ServerDescriptor>({
-  role: (role) => role === 'main' || role === 'regional',
-  region: (region) => isString(region) && isRegionName(region),
-  instance: isString,
-  version: optional(isString),
-  runId: optional(isString),
-  baseUrl: isUrl,
-  playerUrl: optional(isUrl),
-  intervalMs: Number.isFinite,
-  capacity: optional(isCount),
-  activeSessions: optional(isCount),
-  countedAt: optional(Number.isFinite),
-  draining: isBoolean,
-  location: optional(isLocation),
-  acceptsBatches: optional(isBoolean),
-  isAuthenticated: isBoolean,
-  hasFeeds: optional(isBoolean),
-  drainedAt: optional(Number.isFinite),
-  queueDigests: optional((digests) => isObject(digests) && Object.values(digests).every(isString)),
-  retentionMs: optional(Number.isFinite),
-  problem: optional(isString),
-})
-
-const isOutage = createTypeGuard<Omit<Outage, 'isLocal'>>({
-  startMs: Number.isFinite,
-  endMs: Number.isFinite,
-})
-
-const isOutageList = (outages: unknown) => Array.isArray(outages) && outages.every(isOutage)
-const isRenewal = createTypeGuard<PeerOutages>({ renewedAt: Number.isFinite, outages: isOutageList })
-
-const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({
-  descriptor: isServerDescriptor,
-  meshAddress: isString,
-  renewedAt: Number.isFinite,
-  outages: optional(isOutageList),
-  isShedding: optional((isShedding) => isShedding === true),
-  isReliable: optional(isBoolean),
-  isInMesh: optional(isBoolean),
-  clockSkewMs: optional(Number.isFinite),
-  timeSkewMs: optional(Number.isFinite),
-})
