@@ -11,13 +11,10 @@ export interface StopRequest {
 /** Listens for SIGTERM and SIGINT. Repeated signals are ignored, because shutdown has its own timeout. */
 export function listenForStopSignal(): StopRequest {
   let requested = false
-  let resolveSignal: (name: string) => void = () => {}
-  const signal = new Promise<string>((resolve) => {
-    resolveSignal = resolve
-  })
+  const { promise: signal, resolve } = Promise.withResolvers<string>()
   const onSignal = (name: string) => {
     requested = true
-    resolveSignal(name)
+    resolve(name)
   }
   for (const name of STOP_SIGNALS) process.on(name, onSignal)
   return {

@@ -29,7 +29,8 @@ export interface CredentialSecrets {
  * - `game-server`: a game server can manage sessions and players.
  * - `operator` and `reader`: a person has full or read-only access.
  */
-export type AuthenticatedRole = 'register' | 'forward' | 'operator' | 'reader' | 'game-server'
+const ROLES = ['register', 'forward', 'operator', 'reader', 'game-server'] as const
+export type AuthenticatedRole = (typeof ROLES)[number]
 
 export interface TokenAttributes {
   /** The token's ID in the token list. */
@@ -69,8 +70,10 @@ export class ClusterCredentials {
 
   /** Returns the token's claim, or undefined if its MAC is invalid. Does not check expiration or revocation. */
   verify(token: string): AuthenticatedClaim | undefined {
-    const { claim = '', role, name = '', id, expiration, mac = '' } = CREDENTIAL.exec(token)?.groups ?? {}
-    if (!isRole(role)) return undefined
+    const parts = CREDENTIAL.exec(token)?.groups ?? {}
+    const role = ROLES.find((known) => known === parts['role'])
+    if (!role) return undefined
+    const { claim = '', name = '', id, expiration, mac = '' } = parts
     const actual = Buffer.from(mac, 'base64url')
     const excludedSecret =
       role === 'register' || role === 'forward' ? undefined : this.#secrets.serverOnlySecret
@@ -89,14 +92,4 @@ export function isClusterToken(token: string): boolean {
 
 function hmac(secret: Uint8Array, claim: string): Buffer {
   return createHmac('sha256', secret).update(claim).digest()
-}
-
-function isRole(value: string | undefined): value is AuthenticatedRole {
-  return (
-    value === 'register' ||
-    value === 'forward' ||
-    value === 'operator' ||
-    value === 'reader' ||
-    value === 'game-server'
-  )
 }

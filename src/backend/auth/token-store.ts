@@ -104,10 +104,7 @@ export interface TokenCacheDeps {
 
 /** A server's copy of the token list. If the store is unreachable, the last copy stays in use. */
 export class TokenCache {
-  readonly #values: ClusterValues
-  readonly #runtime: Runtime
-  readonly #log: Logger
-  readonly #reportDiscard: ReportDiscard
+  readonly #deps: TokenCacheDeps
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
   #stored: string | undefined
@@ -118,11 +115,8 @@ export class TokenCache {
   #nextRead: Promise<void> | undefined
   #hasFailed = false
 
-  private constructor({ values, runtime, log, reportDiscard }: TokenCacheDeps) {
-    this.#values = values
-    this.#runtime = runtime
-    this.#log = log
-    this.#reportDiscard = reportDiscard
+  private constructor(deps: TokenCacheDeps) {
+    this.#deps = deps
   }
 
   /** Loads the list before the server accepts requests, so that a restarted server never accepts a revoked token. */
@@ -134,7 +128,7 @@ export class TokenCache {
 
   start(): void {
     this.#loop = every(
-      this.#runtime,
+      this.#deps.runtime,
       this.#stop.signal,
       () => this.#poll(),
       () => POLL_INTERVAL_MS,
@@ -157,7 +151,7 @@ export class TokenCache {
    */
   catchUp({ id = 0 }: AuthenticatedClaim): Promise<void> | undefined {
     if (id <= this.#lastId) return undefined
-    return withDeadline(this.#runtime, REFRESH_TIMEOUT_MS, (deadline) =>
+    return withDeadline(this.#deps.runtime, REFRESH_TIMEOUT_MS, (deadline) =>
       within(deadline, 'reading the token list', this.#refresh()),
     ).catch(() => {
       throw new RequestRejectedError(
@@ -170,11 +164,11 @@ export class TokenCache {
   async #poll(): Promise<void> {
     try {
       await this.#refresh()
-      if (this.#hasFailed) this.#log.info('the token list is readable again')
+      if (this.#hasFailed) this.#deps.log.info('the token list is readable again')
       this.#hasFailed = false
     } catch (error) {
       if (!this.#hasFailed)
-        this.#log.warn('failed to read the token list; revocations are delayed on this server', {
+        this.#deps.log.warn('failed to read the token list; revocations are delayed on this server', {
           error: errorMessage(error),
         })
       this.#hasFailed = true
@@ -188,19 +182,19 @@ export class TokenCache {
       this.#nextRead = undefined
       return this.#read()
     })
-    const pause = () => this.#runtime.sleep(MIN_READ_INTERVAL_MS, this.#stop.signal)
+    const pause = () => this.#deps.runtime.sleep(MIN_READ_INTERVAL_MS, this.#stop.signal)
     this.#readAllowed = read.then(pause, pause)
     return (this.#nextRead = read)
   }
 
   async #read(): Promise<void> {
-    const stored = await this.#values.read(TOKENS_NAME)
+    const stored = await this.#deps.values.read(TOKENS_NAME)
     if (stored === this.#stored) return
     const list = parseTokenList(stored)
     this.#stored = stored
     this.#lastId = list.lastId
     this.#isRevoked = revocationCheck(list)
     for (const token of list.current.tokens)
-      if (!hasKnownRole(token)) this.#reportDiscard('token', { token_name: token.name })
+      if (!hasKnownRole(token)) this.#deps.reportDiscard('token', { token_name: token.name })
   }
 }

@@ -2,7 +2,7 @@ import { errorMessage, InvariantError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { AcknowledgedSession, DeletionMarkers, SessionStore } from '../sessions/ports.ts'
-import { AUDIT_SAMPLE_SIZE } from './state.ts'
+import { AUDIT_SAMPLE_SIZE, type ClusterAudit } from './state.ts'
 
 /** Limits the audit to 25 sessions per second. */
 const CHECK_PAUSE_MS = 40
@@ -12,13 +12,6 @@ const CHECK_TIMEOUT_MS = 5_000
 const MAX_AGE_MS = 23 * 3_600_000
 /** Up to this many lost sessions are pinned in the sample, so that new sessions cannot evict them and hide the loss. */
 const MAX_PINNED = AUDIT_SAMPLE_SIZE / 2
-
-export interface AuditReport {
-  /** The number of sampled sessions whose last check was conclusive. */
-  readonly checked: number
-  /** The IDs of the sessions that are missing from the store. */
-  readonly lost: string[]
-}
 
 interface SessionAuditDeps {
   readonly store: Pick<SessionStore, 'find'> & DeletionMarkers
@@ -65,7 +58,7 @@ export class SessionAudit {
       if (nowMs - addedAtMs > MAX_AGE_MS) this.#sample.delete(id)
   }
 
-  report(): AuditReport {
+  report(): Omit<ClusterAudit, 'servers'> {
     return { checked: this.#idsIn('stored', 'lost').length, lost: this.#idsIn('lost') }
   }
 

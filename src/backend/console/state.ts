@@ -34,6 +34,7 @@ export const AUDIT_SAMPLE_SIZE = 200
 
 /** The result of this server's `SessionAudit`, which covers the whole cluster. */
 export interface ClusterAudit {
+  /** The number of sampled sessions whose last check was conclusive. */
   readonly checked: number
   /** The IDs of the sessions that are missing from the store. */
   readonly lost: readonly string[]

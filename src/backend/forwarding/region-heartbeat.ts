@@ -2,7 +2,7 @@ import { errorMessage } from '../../base/errors.ts'
 import { isObject, tryParseJson } from '../../base/exact-json.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type RandomStream, jittered } from '../../base/rng.ts'
-import { every, type Runtime } from '../../base/runtime-port.ts'
+import { every, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { Credentials } from '../auth/cluster-credentials.ts'
 import { REQUEST_ID_HEADER } from '../../platform/http/headers.ts'
 import type { IncomingResponse, RegionClient } from '../regions/ports.ts'
@@ -85,9 +85,8 @@ export class RegionHeartbeat {
 
   async #register(registration: RegionRegistration, timeoutMs: number): Promise<void> {
     const { client, runtime, mainServerUrl, credentials } = this.#deps
-    const deadline = runtime.deadline(timeoutMs)
-    try {
-      const response = await client.send({
+    const response = await withDeadline(runtime, timeoutMs, ({ signal }) =>
+      client.send({
         method: 'POST',
         url: `${mainServerUrl}/api/regions/register`,
         headers: {
@@ -96,15 +95,13 @@ export class RegionHeartbeat {
           [REQUEST_ID_HEADER]: runtime.newId(),
         },
         body: JSON.stringify(toWire(registration)),
-        signal: deadline.signal,
+        signal,
         maxResponseBytes: MAX_RESPONSE_BYTES,
-      })
-      this.#checkSharedStore(response)
-      if (response.status !== 200)
-        throw new Error(`the main server responded with ${response.status}: ${response.body.slice(0, 300)}`)
-    } finally {
-      deadline.dispose()
-    }
+      }),
+    )
+    this.#checkSharedStore(response)
+    if (response.status !== 200)
+      throw new Error(`the main server responded with ${response.status}: ${response.body.slice(0, 300)}`)
   }
 
   /**

@@ -87,7 +87,6 @@ export class ClusterSecret {
   #renewedAtMs = Number.NEGATIVE_INFINITY
   #acceptPreviousMs = ACCEPT_PREVIOUS_MS
   #hasRenewalRecord = false
-  #hasFailed = false
   /**
    * The previous secret if this server started after the renewal, and undefined otherwise. This secret verifies only
    * server credentials, so that restoring a backup cannot make old operator tokens valid again.
@@ -155,7 +154,6 @@ export class ClusterSecret {
     try {
       const stored = await this.#values.read(SECRET_NAME)
       this.isProtected = await isProtected(this.#values)
-      this.#hasFailed = false
       if (stored === undefined || stored === encodeSecret(this.#current))
         return await this.#deleteExpiredRenewal()
       this.#keepPrevious(this.#current, 0, ACCEPT_PREVIOUS_MS)
@@ -163,9 +161,7 @@ export class ClusterSecret {
       this.#log.info('cluster secret renewed; the previous secret stays valid for one minute')
     } catch (error) {
       // Keep using the current secret. The debug level is enough, because store outages are already logged elsewhere.
-      if (!this.#hasFailed)
-        this.#log.debug('failed to read the cluster secret', { error: errorMessage(error) })
-      this.#hasFailed = true
+      this.#log.debug('failed to read the cluster secret', { error: errorMessage(error) })
     }
   }
 

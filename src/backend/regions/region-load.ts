@@ -10,14 +10,7 @@ import type { RegionInstance, RegionRegistration } from './region.ts'
  * registration cannot distort the load of the authenticated servers.
  */
 export function serversByRegion(instances: readonly RegionInstance[]): RegionInstance[][] {
-  const groups = new Map<string, RegionInstance[]>()
-  for (const instance of instances) {
-    const name = groupKey(instance)
-    const group = groups.get(name)
-    if (group) group.push(instance)
-    else groups.set(name, [instance])
-  }
-  return [...groups.values()]
+  return [...Map.groupBy(instances, groupKey).values()]
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   readMetadata,
   stateJsonFields,
 } from '../players/player.ts'
+import { pageSize } from './session-list.ts'
 import { regionName, userId } from './session.ts'
 
 const INT64 = { type: 'integer', format: 'int64' } as const
@@ -116,18 +117,7 @@ export function rankingJson(ranking: readonly RankedPlayer[]): string {
 }
 
 export const bestPlayersQuery = z.strictObject({
-  limit: z
-    .string('must appear only once')
-    .refine(
-      (value) => /^[1-9]\d{0,2}$/.test(value) && Number(value) <= MAX_BEST_PLAYERS,
-      `must be a whole number from 1 to ${MAX_BEST_PLAYERS}`,
-    )
-    .transform(Number)
-    .default(MAX_BEST_PLAYERS)
-    .meta({
-      override: { type: 'integer', minimum: 1, maximum: MAX_BEST_PLAYERS, default: MAX_BEST_PLAYERS },
-      description: 'The maximum number of players to return.',
-    }),
+  limit: pageSize('players', MAX_BEST_PLAYERS, MAX_BEST_PLAYERS),
 })
 
 export const gameRegions = z

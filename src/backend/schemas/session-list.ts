@@ -7,18 +7,20 @@ import { baseRegionName, sessionStatus, userId } from './session.ts'
 export const MAX_PAGE_SIZE = 200
 export const DEFAULT_PAGE_SIZE = 50
 
-const limit = z
-  .string('must appear only once')
-  .refine(isPageSize, `must be a whole number from 1 to ${MAX_PAGE_SIZE}`)
-  .transform(Number)
-  .default(DEFAULT_PAGE_SIZE)
-  .meta({
-    override: { type: 'integer', minimum: 1, maximum: MAX_PAGE_SIZE, default: DEFAULT_PAGE_SIZE },
-    description: 'The maximum number of sessions to return.',
-  })
-
-function isPageSize(value: string): boolean {
-  return /^[1-9]\d{0,2}$/.test(value) && Number(value) <= MAX_PAGE_SIZE
+/** Returns the `limit` parameter of a list of `items`. */
+export function pageSize(items: string, maximum: number, defaultSize: number) {
+  return z
+    .string('must appear only once')
+    .refine(
+      (value) => /^[1-9]\d*$/.test(value) && Number(value) <= maximum,
+      `must be a whole number from 1 to ${maximum}`,
+    )
+    .transform(Number)
+    .default(defaultSize)
+    .meta({
+      override: { type: 'integer', minimum: 1, maximum, default: defaultSize },
+      description: `The maximum number of ${items} to return.`,
+    })
 }
 
 const cursor = z
@@ -44,7 +46,7 @@ export const sessionListQuery = z
       .optional()
       .meta({ description: 'List this region’s active sessions. Requires `status=active`.' }),
     status: sessionStatus.optional(),
-    limit,
+    limit: pageSize('sessions', MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE),
     cursor: cursor.optional(),
   })
   .superRefine((query, context) => {

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import {
   createServer,
   type IncomingMessage,
@@ -163,7 +164,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
       rejectConnection(socket, rejections, code, 'the request is not valid HTTP/1.1')
     else rejectConnection(socket, rejections, code)
   })
-  await bind(server, host, port)
+  await once(server.listen({ host, port, backlog: BACKLOG }), 'listening')
   // Log errors from accepting a connection, such as running out of file descriptors. An unhandled `error` event would
   // crash the process.
   server.on('error', (error) => log.error('failed to accept a connection', { error: error.message }))
@@ -260,16 +261,6 @@ function createSecureServer(options: ServerOptions, tls: TlsIdentity): Server {
 
 /** The size of the kernel's accept queue. When it is full, new clients wait at least a second to retry. */
 const BACKLOG = 4_096
-
-function bind(server: Server, host: string | undefined, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject)
-    server.listen({ port, backlog: BACKLOG, ...(host !== undefined && { host }) }, () => {
-      server.off('error', reject)
-      resolve()
-    })
-  })
-}
 
 const EVICTION_LOG_INTERVAL_MS = 10_000
 

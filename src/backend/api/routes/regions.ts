@@ -4,7 +4,6 @@ import { within } from '../../../base/runtime-port.ts'
 import { type Caller, forbidden } from '../../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed } from '../../../platform/http/express.ts'
 import { logQuietly } from '../../../platform/http/middleware/request-log.ts'
-import { RequestRejectedError } from '../../../platform/http/problems.ts'
 import { isPublicHost, isForbiddenAddress } from '../../forwarding/forbidden-addresses.ts'
 import { sessionsByServer } from '../../regions/region-load.ts'
 import type { RegionRegistration } from '../../regions/region.ts'
@@ -19,7 +18,7 @@ import {
   registerRequest,
   type RemovalResponse,
 } from '../../schemas/region.ts'
-import { validate } from '../validation/validate.ts'
+import { invalidField, validate } from '../validation/validate.ts'
 import { gameRegionsView, regionStatusView, regionView, registrationView } from '../views.ts'
 
 export interface RegionsRouterDeps {
@@ -161,11 +160,8 @@ function parseRegistration(body: unknown, caller: Caller): RegionRegistration {
  * connection instead, because their DNS records can change.
  */
 function checkAddress(baseUrl: string): void {
-  if (!isForbiddenAddress(new URL(baseUrl).hostname)) return
-  const message = 'must not be a link-local, multicast or cloud metadata address'
-  throw new RequestRejectedError('invalid_request', `base_url ${message}`, {
-    errors: [{ path: 'base_url', message }],
-  })
+  if (isForbiddenAddress(new URL(baseUrl).hostname))
+    throw invalidField('base_url', 'must not be a link-local, multicast or cloud metadata address')
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Location } from '../location.ts'
 import type { PlacementHints } from '../ports.ts'
 import type { RegionInstance } from '../region.ts'
 import { totalCapacity, serverWithNewestCount, serversByRegion } from '../region-load.ts'
+import type { RecentStarts } from './recent-starts.ts'
 
 /**
  * Ranks the servers that can run a new session. Placement is deterministic: the same inputs always produce
@@ -64,17 +65,11 @@ export interface Placement {
   readonly hasFullRegion: boolean
 }
 
-/** Tracks the start requests that the main server has forwarded to each region. */
-interface StartTracker {
-  since(server: RegionInstance, countedAtMs: number): number
-  nextTurn(server: RegionInstance): number
-}
-
 export function place(
   instances: readonly RegionInstance[],
   policy: PlacementPolicy,
   request: PlacementRequest,
-  starts: StartTracker,
+  starts: RecentStarts,
 ): Placement {
   const excluded: { instance: RegionInstance; reason: string }[] = []
   const eligible: RegionInstance[] = []
@@ -142,7 +137,7 @@ function capacityExclusionReason(servers: readonly RegionInstance[]): string | u
     : `full: ${activeSessions} of ${capacity} sessions in the region`
 }
 
-function toCandidate(servers: readonly RegionInstance[], starts: StartTracker): Candidate {
+function toCandidate(servers: readonly RegionInstance[], starts: RecentStarts): Candidate {
   const [first] = servers
   assert(first, 'a region must have at least one server')
   const { activeSessions = 0, countedAtMs } = serverWithNewestCount(servers) ?? first
@@ -156,7 +151,7 @@ function toCandidate(servers: readonly RegionInstance[], starts: StartTracker): 
   }
 }
 
-function sortByTurn(servers: readonly RegionInstance[], starts: StartTracker): readonly RegionInstance[] {
+function sortByTurn(servers: readonly RegionInstance[], starts: RecentStarts): readonly RegionInstance[] {
   if (servers.length === 1) return servers
   return servers
     .map((server) => ({ server, turn: starts.nextTurn(server) }))
