@@ -1,8 +1,9 @@
 import { createPublicKey } from 'node:crypto'
 import { z } from 'zod'
 import { errorMessage } from '../../base/errors.ts'
+import { isObject, tryParseJson } from '../../base/exact-json.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import type { Runtime } from '../../base/runtime-port.ts'
+import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { createTokenVerifier, type PlayerKeys, type TokenVerifier } from './player-tokens.ts'
 
@@ -90,9 +91,9 @@ export class LoginServiceKeys implements PlayerKeys {
 
   async #fetchKeys(): Promise<void> {
     const { address, audience, load, runtime, log } = this.#deps
-    const deadline = runtime.deadline(FETCH_TIMEOUT_MS)
     try {
-      const keys = parseKeySet(await load(address, deadline.signal), audience)
+      const json = await withDeadline(runtime, FETCH_TIMEOUT_MS, ({ signal }) => load(address, signal))
+      const keys = parseKeySet(json, audience)
       if (keys.length === 0) throw new Error('the key set contains no public signing key')
       this.#keys = keys
       if (this.#hasFailed) log.info("the login service's keys are available again", { address })
@@ -105,13 +106,11 @@ export class LoginServiceKeys implements PlayerKeys {
           remedy: "check that PLAYER_KEY is the HTTPS URL of the login service's JSON Web Key Set",
         })
       this.#hasFailed = true
-    } finally {
-      deadline.dispose()
     }
   }
 }
 
-const jwkSchema = z.looseObject({ kty: z.string() })
+const jwkSchema = z.looseObject({ kty: z.string(), kid: z.string().optional().catch(undefined) })
 const jwksSchema = z.object({ keys: z.array(z.unknown()) })
 
 /** Skips symmetric keys, encryption keys and unsupported key types. */
@@ -121,15 +120,9 @@ function parseKeySet(json: string, audience: string | undefined): LoginKey[] {
   return keys.slice(0, keyCount).flatMap((entry) => {
     const key = jwkSchema.safeParse(entry).data
     if (!key || key.kty === 'oct' || (key['use'] ?? 'sig') !== 'sig') return []
-    const { kid } = key
     try {
       const pem = createPublicKey({ key, format: 'jwk' }).export({ type: 'spki', format: 'pem' })
-      return [
-        {
-          id: typeof kid === 'string' ? kid : undefined,
-          verify: createTokenVerifier(pem, { audience, keyCount }),
-        },
-      ]
+      return [{ id: key.kid, verify: createTokenVerifier(pem, { audience, keyCount }) }]
     } catch {
       return []
     }
@@ -137,12 +130,6 @@ function parseKeySet(json: string, audience: string | undefined): LoginKey[] {
 }
 
 function readKeyId(token: string): string | undefined {
-  try {
-    const header: unknown = JSON.parse(Buffer.from(token.split('.', 1)[0] ?? '', 'base64url').toString())
-    return typeof header === 'object' && header !== null && 'kid' in header && typeof header.kid === 'string'
-      ? header.kid
-      : undefined
-  } catch {
-    return undefined
-  }
+  const header = tryParseJson(Buffer.from(token.split('.', 1)[0] ?? '', 'base64url').toString())
+  return isObject(header) && typeof header['kid'] === 'string' ? header['kid'] : undefined
 }
