@@ -34,16 +34,15 @@ export function logUnexpected(log: Logger, error: unknown): void {
 }
 
 /** Creates a logger for CLI commands. The logger prints only errors and their stack traces. */
-export function errorOnlyLogger(write: (line: string) => void): Logger {
-  const log: Logger = {
+export function errorOnlyLogger(write: (line: string) => void, boundFields: LogFields = {}): Logger {
+  return {
     ...silentLogger,
     error(message, fields) {
-      const id = fields?.['request_id']
+      const id = boundFields['request_id']
       write(`${message}: ${fields?.['error']}${id === undefined ? '' : ` (request_id ${id})`}`)
       const stack = fields?.['stack']
       if (typeof stack === 'string') write(stack)
     },
-    child: () => log,
+    child: (fields) => errorOnlyLogger(write, { ...boundFields, ...fields }),
   }
-  return log
 }

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { RequestHandler } from 'express'
-import type { LogFields, Logger } from '../../../base/logger-port.ts'
+import type { Logger } from '../../../base/logger-port.ts'
 import type { RequestContext } from '../../../base/request-context.ts'
 import { runGuarded, type Deadline, type Runtime } from '../../../base/runtime-port.ts'
 import type { Span, TraceContext } from '../../../base/tracer-port.ts'
@@ -119,7 +119,7 @@ class LazyContext implements RequestContext {
 
   constructor(requestId: string, log: Logger, trace: TraceContext | undefined, getDeadline: () => Deadline) {
     this.requestId = requestId
-    this.log = new RequestLogger(log, requestId)
+    this.log = log.child({ request_id: requestId })
     if (trace) this.trace = trace
     this.#getDeadline = getDeadline
     // Define `deadline` as an own property, because `{ ...context }` does not copy getters from the prototype.
@@ -160,38 +160,4 @@ function parseTraceContext(headers: IncomingHttpHeaders): TraceContext | undefin
   return tracestate !== undefined && TRACESTATE.test(tracestate)
     ? { traceparent, tracestate }
     : { traceparent }
-}
-
-/**
- * Adds the request ID to each line. Unlike a child logger, this wrapper has no overhead for requests that write no log
- * lines.
- */
-class RequestLogger implements Logger {
-  readonly #log: Logger
-  readonly #requestId: string
-
-  constructor(log: Logger, requestId: string) {
-    this.#log = log
-    this.#requestId = requestId
-  }
-
-  debug(message: string, fields?: LogFields): void {
-    this.#log.debug(message, { ...fields, request_id: this.#requestId })
-  }
-
-  info(message: string, fields?: LogFields): void {
-    this.#log.info(message, { ...fields, request_id: this.#requestId })
-  }
-
-  warn(message: string, fields?: LogFields): void {
-    this.#log.warn(message, { ...fields, request_id: this.#requestId })
-  }
-
-  error(message: string, fields?: LogFields): void {
-    this.#log.error(message, { ...fields, request_id: this.#requestId })
-  }
-
-  child(fields: LogFields): Logger {
-    return new RequestLogger(this.#log.child(fields), this.#requestId)
-  }
 }
