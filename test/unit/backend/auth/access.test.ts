@@ -196,7 +196,7 @@ describe('login service keys', () => {
     await tokens.check(sign('k1'))
     respond = failure
     await advance(61_000)
-    await tokens.check(sign('unknown'))
+    for (const kid of ['unknown', 'forged']) await tokens.check(sign(kid))
     expect(fetches()).toBe(2)
     expect(await tokens.check(sign('k1'))).toMatchObject({ ok: true })
     expect(lines.filter(({ level }) => level === 'warn')).toHaveLength(1)
