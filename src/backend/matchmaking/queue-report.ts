@@ -85,6 +85,7 @@ export function mergeReports(
   own: QueueReport,
   responses: ReadonlyMap<string, unknown>,
   members: readonly MeshMember[],
+  isHealthy: (member: MeshMember) => boolean,
   reportDiscard: ReportDiscard,
 ) {
   const reports = [{ ...own, member: members.find(({ isSelf }) => isSelf) }]
@@ -108,7 +109,7 @@ export function mergeReports(
       })
     }
   const queues = [...byName.values()].map(({ digest, waiting, oldestWaitMs, ...queue }) => {
-    const matcher = selectMatcher({ name: queue.name, digest }, members)
+    const matcher = selectMatcher({ name: queue.name, digest }, members.filter(isHealthy))
     const isSizeKnown = !unresponsive.some((member) => member === matcher)
     return { ...queue, matcher, size: isSizeKnown ? { waiting, oldestWaitMs } : undefined }
   })

@@ -51,10 +51,10 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
   const { discovery, publisher } = cluster
   const isEnabled = queues.size > 0
   const queueDigests = Object.fromEntries(queues.values().map(({ name, digest }) => [name, digest]))
+  const isHealthy = (member: MeshMember): boolean => isHealthyMember(member, matches.peerMonitor)
   const selectServer = (name: string, shard?: string): MeshMember | undefined => {
     const queue = queues.get(name)
-    const healthy = discovery.members().filter((member) => isHealthyMember(member, matches.peerMonitor))
-    return queue && selectMatcher(queue, healthy, shard)
+    return queue && selectMatcher(queue, discovery.members().filter(isHealthy), shard)
   }
 
   const monitor = new QueueMonitor({ ...deps, waiting: (queue) => matchmaker.waiting(queue) })
@@ -107,7 +107,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
   return {
     appDeps: {
       queues,
-      queueOverview: sharedOverview(deps, discovery, monitor),
+      queueOverview: sharedOverview(deps, discovery, monitor, isHealthy),
       tickets,
       lobbies,
       matches: matches.service,
@@ -169,11 +169,14 @@ function sharedOverview(
   { reportDiscard }: MatchmakingDeps,
   mesh: MatchmakingCluster['discovery'],
   monitor: QueueMonitor,
+  isHealthy: (member: MeshMember) => boolean,
 ) {
   let pending: Promise<QueueOverview> | undefined
   return () =>
     (pending ??= mesh
       .queryQueues()
-      .then((responses) => mergeReports(monitor.report(), responses, mesh.members(), reportDiscard))
+      .then((responses) =>
+        mergeReports(monitor.report(), responses, mesh.members(), isHealthy, reportDiscard),
+      )
       .finally(() => (pending = undefined)))
 }

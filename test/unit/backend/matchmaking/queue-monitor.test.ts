@@ -197,6 +197,13 @@ describe('the queue overview', () => {
     })
   })
 
+  it('[MATCH-80] names the server that has replaced a failed matcher', async () => {
+    const { faults, overview } = createMonitoredCluster()
+    faults.isMainAlive = false
+    faults.dropsReports = true
+    expect((await overview()).queues).toMatchObject([{ matcher: { name: 'regional' }, waiting: 0 }])
+  })
+
   it('[MATCH-80] concurrent requests share one mesh query', async () => {
     let queries = 0
     const queryQueues = async () => (queries++, new Map())
