@@ -1,5 +1,6 @@
 import type { JoinRejection, MemberRow } from '../wire/messages.ts'
 import { isLive, type MemberTable } from './member-table.ts'
+import { earliestDeadlineMs } from './timing.ts'
 
 /**
  * The maximum number of joins that can wait for a name conflict to be resolved. Additional joins are ignored, so those
@@ -25,9 +26,7 @@ export class DuplicateNames {
   readonly #contested = new Map<string, { readonly row: MemberRow; readonly deadlineMs: number }>()
 
   get nextMs(): number {
-    let next = Infinity
-    for (const { deadlineMs } of this.#contested.values()) next = Math.min(next, deadlineMs)
-    return next
+    return earliestDeadlineMs(this.#contested.values())
   }
 
   evaluateJoin(table: MemberTable, row: MemberRow, nowMs: number, waitMs: number): JoinVerdict {

@@ -1,8 +1,13 @@
-import { DeadlineHeap } from './deadline-heap.ts'
 import { SentPings } from './round-trip.ts'
+import { earliestDeadlineMs } from './timing.ts'
 
 /** The maximum number of concurrent probes. Additional targets wait for their next turn. */
 export const MAX_PROBES = 64
+/**
+ * The maximum number of probes that this node relays concurrently. Additional requests are dropped, which is safe
+ * because each probe uses several relays.
+ */
+export const MAX_RELAYED_PROBES = 256
 
 export type ProbeCommand =
   | { readonly kind: 'send-ping'; readonly target: string; readonly seq: number }
@@ -40,11 +45,19 @@ export interface ProbePlan {
 }
 
 interface Probe {
+  deadlineMs: number
   readonly target: string
   readonly plan: ProbePlan
   /** Maps sequence numbers to relays. Undefined until the indirect probe starts. */
   requests: Map<number, string> | undefined
   readonly nackedBy: Set<string>
+}
+
+interface RelayedProbe {
+  /** The node that requested the probe. */
+  readonly to: string
+  readonly seq: number
+  readonly target: string
 }
 
 /**
@@ -54,12 +67,12 @@ interface Probe {
  */
 export class ProbeCycle {
   readonly #pings = new SentPings()
-  readonly #relayed = new RelayedProbes()
+  /** The probes that this node is running on behalf of other nodes. */
+  readonly #relayed = new Map<string, RelayedProbe & { deadlineMs: number }>()
   readonly #probes = new Map<string, Probe>()
-  readonly #deadlines = new DeadlineHeap()
 
   get nextMs(): number {
-    return Math.min(this.#deadlines.nextMs, this.#relayed.nextMs)
+    return Math.min(earliestDeadlineMs(this.#probes.values()), earliestDeadlineMs(this.#relayed.values()))
   }
 
   get size(): number {
@@ -72,8 +85,8 @@ export class ProbeCycle {
 
   start(target: string, plan: ProbePlan, nowMs: number): ProbeCommand[] {
     if (this.#probes.has(target) || this.#probes.size >= MAX_PROBES) return []
-    this.#probes.set(target, { target, plan, requests: undefined, nackedBy: new Set() })
-    this.#deadlines.set(target, nowMs + plan.directMs)
+    const deadlineMs = nowMs + plan.directMs
+    this.#probes.set(target, { deadlineMs, target, plan, requests: undefined, nackedBy: new Set() })
     return [this.ping(target, nowMs)]
   }
 
@@ -108,9 +121,12 @@ export class ProbeCycle {
   ): { readonly roundTripMs: number | undefined; readonly commands: ProbeCommand[] } {
     const roundTripMs = this.#pings.receiveAck(from, seq, nowMs)
     if (roundTripMs === undefined) return { roundTripMs, commands: [] }
-    const commands = this.#relayed
-      .complete(from)
-      .map((request) => relayAckCommand(request, true, incarnation))
+    const commands: ProbeCommand[] = []
+    for (const [key, request] of this.#relayed) {
+      if (request.target !== from) continue
+      this.#relayed.delete(key)
+      commands.push(relayAckCommand(request, true, incarnation))
+    }
     return { roundTripMs, commands: [...commands, ...this.#endReached(from, false)] }
   }
 
@@ -124,32 +140,36 @@ export class ProbeCycle {
 
   /** Pings a target on behalf of another node. */
   receiveRequest(request: RelayedProbe, waitMs: number, nowMs: number): ProbeCommand[] {
-    return this.#relayed.add(request, nowMs + waitMs) ? [this.ping(request.target, nowMs)] : []
+    const key = `${request.seq} ${request.to}`
+    if (this.#relayed.has(key) || this.#relayed.size >= MAX_RELAYED_PROBES) return []
+    this.#relayed.set(key, { ...request, deadlineMs: nowMs + waitMs })
+    return [this.ping(request.target, nowMs)]
   }
 
   /** Cancels a probe without reporting a result. */
   stop(target: string): void {
     this.#probes.delete(target)
-    this.#deadlines.delete(target)
   }
 
   wake(nowMs: number): ProbeCommand[] {
     const commands: ProbeCommand[] = []
-    for (let due = this.#deadlines.takeDue(nowMs); due !== undefined; due = this.#deadlines.takeDue(nowMs)) {
-      const probe = this.#probes.get(due)
-      if (!probe) continue
+    for (const probe of this.#probes.values()) {
+      if (probe.deadlineMs > nowMs) continue
       commands.push(
         ...(probe.requests ? [this.#endMissed(probe)] : this.#requestIndirectProbes(probe, nowMs)),
       )
     }
-    for (let request = this.#relayed.takeExpired(nowMs); request; request = this.#relayed.takeExpired(nowMs))
+    for (const [key, request] of this.#relayed) {
+      if (request.deadlineMs > nowMs) continue
+      this.#relayed.delete(key)
       commands.push(relayAckCommand(request, false, 0))
+    }
     return commands
   }
 
   shift(byMs: number): void {
-    this.#deadlines.shift(byMs)
-    this.#relayed.shift(byMs)
+    for (const probe of this.#probes.values()) probe.deadlineMs += byMs
+    for (const request of this.#relayed.values()) request.deadlineMs += byMs
     this.#pings.shift(byMs)
   }
 
@@ -159,7 +179,7 @@ export class ProbeCycle {
     for (const relay of plan.chooseRelays?.() ?? []) requests.set(this.#pings.nextSeq(), relay)
     probe.requests = requests
     if (plan.indirectMs <= 0) return [this.#endMissed(probe)]
-    this.#deadlines.set(target, nowMs + plan.indirectMs)
+    probe.deadlineMs = nowMs + plan.indirectMs
     return [...requests].map(([seq, relay]) => ({ kind: 'send-ping-request', relay, seq, target }))
   }
 
@@ -183,60 +203,4 @@ function relayAckCommand(
   incarnation: number,
 ): ProbeCommand {
   return { kind: 'send-relay-ack', to, seq, target, reached, incarnation }
-}
-
-/**
- * The maximum number of probes that this node relays concurrently. Additional requests are dropped, which is safe
- * because each probe uses several relays.
- */
-export const MAX_RELAYED_PROBES = 256
-
-interface RelayedProbe {
-  /** The node that requested the probe. */
-  readonly to: string
-  readonly seq: number
-  readonly target: string
-}
-
-/** Tracks the probes that this node is running on behalf of other nodes. */
-class RelayedProbes {
-  readonly #relayed = new Map<string, RelayedProbe>()
-  readonly #deadlines = new DeadlineHeap()
-
-  get nextMs(): number {
-    return this.#deadlines.nextMs
-  }
-
-  /** Returns false if the request is a duplicate or the limit has been reached. */
-  add(request: RelayedProbe, deadlineMs: number): boolean {
-    const key = `${request.seq} ${request.to}`
-    if (this.#relayed.has(key) || this.#relayed.size >= MAX_RELAYED_PROBES) return false
-    this.#relayed.set(key, request)
-    this.#deadlines.set(key, deadlineMs)
-    return true
-  }
-
-  /** Called when a target responds. Removes and returns the relay requests for that target. */
-  complete(target: string): RelayedProbe[] {
-    const completed: RelayedProbe[] = []
-    if (this.#relayed.size === 0) return completed
-    for (const [key, request] of this.#relayed) {
-      if (request.target !== target) continue
-      this.#relayed.delete(key)
-      this.#deadlines.delete(key)
-      completed.push(request)
-    }
-    return completed
-  }
-
-  takeExpired(nowMs: number): RelayedProbe | undefined {
-    const key = this.#deadlines.takeDue(nowMs)
-    const request = key === undefined ? undefined : this.#relayed.get(key)
-    if (key !== undefined) this.#relayed.delete(key)
-    return request
-  }
-
-  shift(byMs: number): void {
-    this.#deadlines.shift(byMs)
-  }
 }

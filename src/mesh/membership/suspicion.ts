@@ -1,7 +1,6 @@
 import { BoundedMap } from '../../base/bounded-map.ts'
 import type { MemberRow } from '../wire/messages.ts'
-import { DeadlineHeap } from './deadline-heap.ts'
-import type { MembershipTiming, SuspicionTimeouts } from './timing.ts'
+import { earliestDeadlineMs, type MembershipTiming, type SuspicionTimeouts } from './timing.ts'
 
 /** The maximum number of confirmations that are tracked per suspicion. */
 const MAX_CONFIRMERS = 16
@@ -14,6 +13,7 @@ interface Suspicion {
   readonly timeouts: SuspicionTimeouts
   readonly confirmers: Set<string>
   startMs: number
+  deadlineMs: number
   /** The time of this node's first ping to the member since the member became suspect. */
   firstPingMs: number | undefined
 }
@@ -25,10 +25,9 @@ interface Suspicion {
  */
 export class Suspicions {
   readonly #suspicions = new Map<string, Suspicion>()
-  readonly #deadlines = new DeadlineHeap()
 
   get nextMs(): number {
-    return this.#deadlines.nextMs
+    return earliestDeadlineMs(this.#suspicions.values())
   }
 
   has(name: string): boolean {
@@ -53,7 +52,7 @@ export class Suspicions {
     if (suspicion.short && claim.incarnation === known.incarnation) return true
     const pingDeadlineMs = (suspicion.firstPingMs ?? nowMs) + pingTimeoutMs
     if (pingDeadlineMs <= nowMs) return false
-    this.#deadlines.set(claim.name, pingDeadlineMs)
+    suspicion.deadlineMs = pingDeadlineMs
     return true
   }
 
@@ -61,14 +60,16 @@ export class Suspicions {
     return [...this.#suspicions.keys()]
   }
 
-  deadlineMs(name: string): number | undefined {
-    return this.#deadlines.get(name)
-  }
-
   start(name: string, timeouts: SuspicionTimeouts, local: boolean, nowMs: number, short = false): void {
-    const firstPingMs = undefined
-    this.#suspicions.set(name, { local, short, timeouts, confirmers: new Set(), startMs: nowMs, firstPingMs })
-    this.#deadlines.set(name, nowMs + suspicionMs(timeouts, 0))
+    this.#suspicions.set(name, {
+      local,
+      short,
+      timeouts,
+      confirmers: new Set(),
+      startMs: nowMs,
+      deadlineMs: nowMs + suspicionMs(timeouts, 0),
+      firstPingMs: undefined,
+    })
   }
 
   /** Records a confirmation from another member. Returns false if it was not counted. */
@@ -78,7 +79,7 @@ export class Suspicions {
       return false
     suspicion.confirmers.add(by)
     const deadline = suspicion.startMs + suspicionMs(suspicion.timeouts, suspicion.confirmers.size)
-    this.#deadlines.set(name, Math.min(deadline, this.#deadlines.get(name) ?? deadline))
+    suspicion.deadlineMs = Math.min(deadline, suspicion.deadlineMs)
     return true
   }
 
@@ -95,28 +96,26 @@ export class Suspicions {
     nowMs: number,
     pingTimeoutMs: (name: string) => number,
   ): { readonly name: string; readonly local: boolean } | undefined {
-    for (;;) {
-      const name = this.#deadlines.takeDue(nowMs)
-      const suspicion = name === undefined ? undefined : this.#suspicions.get(name)
-      if (name === undefined || !suspicion) return undefined
+    for (const [name, suspicion] of this.#suspicions) {
+      if (suspicion.deadlineMs > nowMs) continue
       const pingDeadlineMs = (suspicion.firstPingMs ?? nowMs) + pingTimeoutMs(name)
       if (pingDeadlineMs <= nowMs) {
         this.#suspicions.delete(name)
         return { name, local: suspicion.local }
       }
-      this.#deadlines.set(name, pingDeadlineMs)
+      suspicion.deadlineMs = pingDeadlineMs
     }
+    return undefined
   }
 
   end(name: string): void {
     this.#suspicions.delete(name)
-    this.#deadlines.delete(name)
   }
 
   shift(byMs: number): void {
-    this.#deadlines.shift(byMs)
     for (const suspicion of this.#suspicions.values()) {
       suspicion.startMs += byMs
+      suspicion.deadlineMs += byMs
       if (suspicion.firstPingMs !== undefined) suspicion.firstPingMs += byMs
     }
   }

@@ -132,6 +132,13 @@ export function refutationTimeoutMs(timing: MembershipTiming, roundTripBoundMs: 
   )
 }
 
+/** Returns `Infinity` if there are no items. */
+export function earliestDeadlineMs(items: Iterable<{ readonly deadlineMs: number }>): number {
+  let earliestMs = Infinity
+  for (const { deadlineMs } of items) earliestMs = Math.min(earliestMs, deadlineMs)
+  return earliestMs
+}
+
 function clamp(value: number, low: number, high: number): number {
   return Math.min(high, Math.max(low, value))
 }

@@ -1,6 +1,4 @@
 import { describe, expect, it } from '@jest/globals'
-import { integerBelow, seededStream } from '../../../../src/base/rng.ts'
-import { DeadlineHeap } from '../../../../src/mesh/membership/deadline-heap.ts'
 import { suspicionMs, Suspicions } from '../../../../src/mesh/membership/suspicion.ts'
 
 const TIMEOUTS = { minMs: 1_000, maxMs: 5_000, confirmations: 3 }
@@ -25,7 +23,7 @@ describe('a suspicion', () => {
     const suspicions = started()
     expect(suspicions.confirm('a', 'b')).toBe(true)
     expect(suspicions.confirm('a', 'b')).toBe(false)
-    expect(suspicions.deadlineMs('a')).toBe(3_000)
+    expect(suspicions.nextMs).toBe(3_000)
     expect(suspicions.confirm('stranger', 'b')).toBe(false)
   })
 
@@ -52,29 +50,5 @@ describe('a suspicion', () => {
     suspicions.end('a')
     expect(suspicions.nextMs).toBe(Infinity)
     expect(suspicions.takeExpired(99_999, pingTimeoutMs)).toBeUndefined()
-  })
-})
-
-describe('deadlines', () => {
-  it('are returned in order after any sequence of changes', () => {
-    const random = seededStream(1, 'deadlines')
-    const heap = new DeadlineHeap()
-    const plain = new Map<string, number>()
-    for (let step = 0; step < 5_000; step++) {
-      const key = `key-${integerBelow(random, 60)}`
-      if (random.next() < 0.3) {
-        heap.delete(key)
-        plain.delete(key)
-      } else {
-        const atMs = integerBelow(random, 1_000)
-        heap.set(key, atMs)
-        plain.set(key, atMs)
-      }
-      expect(heap.size).toBe(plain.size)
-      expect(heap.nextMs).toBe(Math.min(Infinity, ...plain.values()))
-    }
-    const taken: number[] = []
-    for (let atMs = heap.nextMs; heap.takeDue(1_000) !== undefined; atMs = heap.nextMs) taken.push(atMs)
-    expect(taken).toEqual([...plain.values()].sort((a, b) => a - b))
   })
 })
