@@ -4,8 +4,6 @@ export interface FailureDetector {
   recordHeartbeat(peer: string, nowMs: number): void
   /** Records that the peer missed both a direct and an indirect probe. */
   recordMiss(peer: string, nowMs: number): void
-  /** Returns the peer's suspicion level. The level starts at 0, and only a heartbeat can lower it. */
-  level(peer: string, nowMs: number): number
   isSuspicious(peer: string, nowMs: number): boolean
   /** True if the detector currently suspects no peer. The caller can then skip checking the peers one by one. */
   readonly hasNoSuspects: boolean
@@ -16,7 +14,7 @@ export interface FailureDetector {
 
 /** The SWIM failure detector. It suspects a peer from the first missed probe until the next heartbeat. */
 export class SwimDetector implements FailureDetector {
-  readonly #missed = new Map<string, number>()
+  readonly #missed = new Set<string>()
   readonly #measured: FailureDetector | undefined
 
   /** @param measured A second detector that receives the same input. It is used only for monitoring. */
@@ -30,13 +28,8 @@ export class SwimDetector implements FailureDetector {
   }
 
   recordMiss(peer: string, nowMs: number): void {
-    this.#missed.set(peer, this.level(peer) + 1)
+    this.#missed.add(peer)
     this.#measured?.recordMiss(peer, nowMs)
-  }
-
-  /** Returns the number of probes missed since the last heartbeat. */
-  level(peer: string): number {
-    return this.#missed.get(peer) ?? 0
   }
 
   isSuspicious(peer: string): boolean {

@@ -1,8 +1,6 @@
 import { assert } from '../../base/errors.ts'
 import type { FailureDetector } from './failure-detector.ts'
-
-/** The maximum number of tracked peers, which equals the maximum mesh size. */
-const MAX_PEERS = 4096
+import { MAX_MEMBERS } from './member-table.ts'
 
 const PHI_DEFAULTS = {
   /**
@@ -14,8 +12,6 @@ const PHI_DEFAULTS = {
   windowSize: 200,
   /** The minimum standard deviation. Without it, a very regular peer would be suspected after a tiny delay. */
   minDeviationMs: 100,
-  /** An additional heartbeat delay to tolerate. It is added to the mean interval. */
-  acceptablePauseMs: 0,
   /** The interval to assume until a peer has sent two heartbeats. */
   firstIntervalMs: 1_000,
 }
@@ -25,7 +21,8 @@ type PhiAccrualOptions = Readonly<typeof PHI_DEFAULTS>
 const INITIAL_DEVIATION_RATIO = 1 / 4
 
 interface Peer {
-  readonly window: ArrivalWindow
+  /** The most recent heartbeat intervals, oldest first. */
+  readonly intervalsMs: number[]
   lastMs: number
 }
 
@@ -40,19 +37,15 @@ export class PhiAccrual implements FailureDetector {
 
   constructor(options: Partial<PhiAccrualOptions> = {}) {
     this.#options = { ...PHI_DEFAULTS, ...options }
-    const { threshold, windowSize, minDeviationMs } = this.#options
-    assert(threshold > 0 && minDeviationMs > 0, 'threshold and minDeviationMs must be greater than 0')
-    assert(Number.isInteger(windowSize) && windowSize >= 1, 'windowSize must be a positive integer')
+    assert(this.#options.threshold > 0, 'phiThreshold must be greater than 0')
   }
 
   recordHeartbeat(peer: string, nowMs: number): void {
     const known = this.#peers.get(peer)
-    if (known) {
-      known.window.add(Math.max(0, nowMs - known.lastMs))
-      known.lastMs = nowMs
-      return
-    }
-    this.#watch(peer, nowMs)
+    if (!known) return this.#watch(peer, nowMs)
+    known.intervalsMs.push(Math.max(0, nowMs - known.lastMs))
+    if (known.intervalsMs.length > this.#options.windowSize) known.intervalsMs.shift()
+    known.lastMs = nowMs
   }
 
   /** If the peer has never sent a heartbeat, starts tracking it. For all other peers, a missed probe has no effect. */
@@ -64,9 +57,11 @@ export class PhiAccrual implements FailureDetector {
   level(peer: string, nowMs: number): number {
     const known = this.#peers.get(peer)
     if (!known) return 0
-    const { minDeviationMs, acceptablePauseMs } = this.#options
-    const deviation = Math.max(minDeviationMs, known.window.deviation)
-    return phi(Math.max(0, nowMs - known.lastMs), known.window.mean + acceptablePauseMs, deviation)
+    const { intervalsMs, lastMs } = known
+    const meanMs = intervalsMs.reduce((sum, ms) => sum + ms, 0) / intervalsMs.length
+    const variance = intervalsMs.reduce((sum, ms) => sum + (ms - meanMs) ** 2, 0) / intervalsMs.length
+    const deviationMs = Math.max(this.#options.minDeviationMs, Math.sqrt(variance))
+    return phi(Math.max(0, nowMs - lastMs), meanMs, deviationMs)
   }
 
   isSuspicious(peer: string, nowMs: number): boolean {
@@ -85,91 +80,16 @@ export class PhiAccrual implements FailureDetector {
   }
 
   #watch(peer: string, nowMs: number): void {
-    if (this.#peers.size >= MAX_PEERS) return
-    this.#peers.set(peer, { window: this.#firstWindow(), lastMs: nowMs })
-  }
-
-  /** Initializes the window with two synthetic intervals, which set the initial mean and standard deviation. */
-  #firstWindow(): ArrivalWindow {
-    const { windowSize, firstIntervalMs } = this.#options
-    const window = new ArrivalWindow(windowSize)
-    window.add(firstIntervalMs * (1 - INITIAL_DEVIATION_RATIO))
-    window.add(firstIntervalMs * (1 + INITIAL_DEVIATION_RATIO))
-    return window
+    if (this.#peers.size >= MAX_MEMBERS) return
+    // Two synthetic intervals set the initial mean and standard deviation.
+    const meanMs = this.#options.firstIntervalMs
+    const deviationMs = meanMs * INITIAL_DEVIATION_RATIO
+    this.#peers.set(peer, { intervalsMs: [meanMs - deviationMs, meanMs + deviationMs], lastMs: nowMs })
   }
 }
 
 export function phi(elapsedMs: number, meanMs: number, deviationMs: number): number {
   return minusLog10Tail((elapsedMs - meanMs) / deviationMs)
-}
-
-const INITIAL_CAPACITY = 8
-
-/** A sliding window of heartbeat intervals, with their running mean and standard deviation. */
-export class ArrivalWindow {
-  readonly #size: number
-  /** The array grows on demand to save memory, because a large mesh has many windows and most of them stay small. */
-  #intervals: Float64Array
-  #count = 0
-  #next = 0
-  #mean = 0
-  /** The sum of squared deviations from the mean (Welford's algorithm). */
-  #squares = 0
-
-  constructor(size: number) {
-    this.#size = size
-    this.#intervals = new Float64Array(Math.min(size, INITIAL_CAPACITY))
-  }
-
-  get count(): number {
-    return this.#count
-  }
-
-  get mean(): number {
-    return this.#mean
-  }
-
-  get deviation(): number {
-    return this.#count === 0 ? 0 : Math.sqrt(Math.max(0, this.#squares) / this.#count)
-  }
-
-  add(interval: number): void {
-    const size = this.#size
-    if (this.#next === this.#intervals.length) this.#grow()
-    if (this.#count === size) this.#drop(this.#intervals[this.#next] ?? 0)
-    this.#intervals[this.#next] = interval
-    this.#next = (this.#next + 1) % size
-    this.#count += 1
-    const delta = interval - this.#mean
-    this.#mean += delta / this.#count
-    this.#squares += delta * (interval - this.#mean)
-    // Recompute periodically to discard accumulated rounding errors.
-    if (this.#next === 0) this.#recompute()
-  }
-
-  #grow(): void {
-    const longer = new Float64Array(Math.min(this.#size, 2 * this.#intervals.length))
-    longer.set(this.#intervals)
-    this.#intervals = longer
-  }
-
-  #drop(interval: number): void {
-    this.#count -= 1
-    if (this.#count === 0) {
-      this.#mean = 0
-      this.#squares = 0
-      return
-    }
-    const delta = interval - this.#mean
-    this.#mean -= delta / this.#count
-    this.#squares -= delta * (interval - this.#mean)
-  }
-
-  #recompute(): void {
-    const intervals = this.#intervals.subarray(0, this.#count)
-    this.#mean = intervals.reduce((sum, value) => sum + value, 0) / intervals.length
-    this.#squares = intervals.reduce((sum, value) => sum + (value - this.#mean) ** 2, 0)
-  }
 }
 
 // --- tail probability of the normal distribution

@@ -1,4 +1,5 @@
 import { BoundedMap } from '../../base/bounded-map.ts'
+import { MAX_MEMBERS } from './member-table.ts'
 
 /** Smoothing factors for the round-trip time and its variation, as in TCP (Jacobson 1988). */
 const SMOOTHING = 1 / 8
@@ -6,8 +7,6 @@ const VARIATION_SMOOTHING = 1 / 4
 const VARIATIONS = 4
 /** Samples are capped at this multiple of `boundMs`, so that one long pause does not distort the estimate. */
 const OUTLIER_FACTOR = 4
-/** The maximum number of tracked peers. At the limit, the least recently measured peer is evicted. */
-const MAX_PEERS = 4096
 
 interface RoundTrip {
   readonly smoothedMs: number
@@ -18,7 +17,7 @@ interface RoundTrip {
 
 /** Tracks round-trip times for each peer and for the mesh as a whole. */
 export class RoundTrips {
-  readonly #peers = new BoundedMap<string, RoundTrip>(MAX_PEERS)
+  readonly #peers = new BoundedMap<string, RoundTrip>(MAX_MEMBERS)
   readonly #outlierFloorMs: number
   #mesh: RoundTrip | undefined
 

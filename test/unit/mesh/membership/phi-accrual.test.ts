@@ -1,11 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { between, seededStream } from '../../../../src/base/rng.ts'
-import {
-  ArrivalWindow,
-  minusLog10Tail,
-  phi,
-  PhiAccrual,
-} from '../../../../src/mesh/membership/phi-accrual.ts'
+import { minusLog10Tail, phi, PhiAccrual } from '../../../../src/mesh/membership/phi-accrual.ts'
 
 /** Reference values of -log10 P(Z > z), computed with 30-digit precision. */
 const KNOWN: ReadonlyArray<readonly [z: number, phi: number]> = [
@@ -89,15 +84,12 @@ describe('the phi accrual detector', () => {
     expect(large.level('peer', lastMs + 110)).toBeLessThan(1)
   })
 
-  it('uses firstIntervalMs until it has measured an interval, and tolerates silence up to acceptablePauseMs', () => {
+  it('uses firstIntervalMs until it has measured an interval', () => {
     const fresh = new PhiAccrual({ firstIntervalMs: 1_000 })
     fresh.recordHeartbeat('peer', 0)
     expect(fresh.level('peer', 1_000)).toBeCloseTo(0.301, 3)
     expect(fresh.isSuspicious('peer', 1_500)).toBe(false)
     expect(fresh.isSuspicious('peer', 3_000)).toBe(true)
-    const tolerant = new PhiAccrual({ firstIntervalMs: 1_000, acceptablePauseMs: 3_000 })
-    tolerant.recordHeartbeat('peer', 0)
-    expect(tolerant.isSuspicious('peer', 3_000)).toBe(false)
   })
 
   it('ignores the time during which this process was paused', () => {
@@ -109,23 +101,6 @@ describe('the phi accrual detector', () => {
 })
 
 describe('the sliding window of heartbeat intervals', () => {
-  it('keeps an accurate mean and deviation over a million varying intervals', () => {
-    const window = new ArrivalWindow(64)
-    const random = seededStream(2, 'window')
-    const last: number[] = []
-    for (let index = 0; index < 1_000_000; index++) {
-      const interval = between(random, 0, index < 500_000 ? 1e9 : 10)
-      window.add(interval)
-      last.push(interval)
-      if (last.length > 64) last.shift()
-    }
-    const mean = last.reduce((sum, value) => sum + value, 0) / last.length
-    const deviation = Math.sqrt(last.reduce((sum, value) => sum + (value - mean) ** 2, 0) / last.length)
-    expect(window.count).toBe(64)
-    expect(window.mean).toBeCloseTo(mean, 6)
-    expect(window.deviation).toBeCloseTo(deviation, 6)
-  })
-
   it('starts at the first missed probe for a peer that has never sent a heartbeat', () => {
     const detector = new PhiAccrual({ firstIntervalMs: 100 })
     expect(detector.isSuspicious('silent', 1_000)).toBe(false)
