@@ -43,7 +43,7 @@ export function createMeshMetrics(node: MeasuredNode): MeshMetrics {
   )
   const overloads = counter(
     'overloads_total',
-    'Periods of overload, during which writes or requests were rejected.',
+    'Periods of overload, during which writes were rejected.',
     'what',
   )
   const stalls = counter('stalls_total', 'Process pauses detected by this node.')

@@ -44,13 +44,11 @@ const OVERLOAD_COOLDOWN_MS = 5000
 
 /** Emits one event when an overload starts and one when it ends, instead of one per rejection. */
 export class Overload {
-  readonly #what: 'writes' | 'requests'
   readonly #outbox: Outbox
   #lastMs: number | undefined
   #rejections = 0
 
-  constructor(what: 'writes' | 'requests', outbox: Outbox) {
-    this.#what = what
+  constructor(outbox: Outbox) {
     this.#outbox = outbox
   }
 
@@ -62,12 +60,12 @@ export class Overload {
     this.#rejections += count
     const begins = this.#lastMs === undefined
     this.#lastMs = nowMs
-    if (begins) this.#outbox.event({ kind: 'overload', what: this.#what, begins, detail })
+    if (begins) this.#outbox.event({ kind: 'overload', what: 'writes', begins, detail })
   }
 
   wake(nowMs: number): void {
     if (this.#lastMs === undefined || nowMs - this.#lastMs < OVERLOAD_COOLDOWN_MS) return
     this.#lastMs = undefined
-    this.#outbox.event({ kind: 'overload', what: this.#what, begins: false, detail: '' })
+    this.#outbox.event({ kind: 'overload', what: 'writes', begins: false, detail: '' })
   }
 }

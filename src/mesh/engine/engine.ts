@@ -86,12 +86,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
     this.#executor = new MembershipExecutor({ ...deps, rumors: this.#rumors, history: this.#history })
     this.#antiEntropy = new AntiEntropy(deps)
     this.#joining = new Joining({ ...deps, executor: this.#executor, rumors: this.#rumors })
-    this.#requests = new Requests({
-      self: self.name,
-      retryMs: config.requestRetryMs,
-      outbox,
-      addressOf: (name) => this.#executor.addressOf(name),
-    })
+    this.#requests = new Requests(deps)
     this.#limited = new LimitedEvents(deps)
     this.#writes = new Writes({ ...deps, rumors: this.#rumors }, nowMs)
   }
@@ -155,7 +150,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
       localHealth: this.#membership.health.score,
       waitingWrites: this.#writes.waiting,
       updatesPerSecond: this.#writes.perSecond,
-      overloads: this.#writes.overloads + this.#requests.overloads,
+      overloads: this.#writes.overloads,
     }
   }
 

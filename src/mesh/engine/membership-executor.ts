@@ -1,7 +1,7 @@
 import type { MembershipCommand } from '../membership/membership.ts'
 import type { MergeOutcome } from '../membership/merge.ts'
 import { hash32 } from '../wire/hash32.ts'
-import type { MemberRow } from '../wire/messages.ts'
+import type { MemberRow, Message } from '../wire/messages.ts'
 import type { BroadcastHistory } from './broadcast-history.ts'
 import type { EngineDeps } from './deps.ts'
 import type { Rumors } from './rumors.ts'
@@ -19,10 +19,6 @@ export class MembershipExecutor {
 
   constructor(deps: ExecutorDeps) {
     this.#deps = deps
-  }
-
-  addressOf(name: string): string | undefined {
-    return this.#deps.membership.table.get(name)?.row.address
   }
 
   /**
@@ -47,13 +43,11 @@ export class MembershipExecutor {
         return this.#ping(command.target, command.seq)
       case 'send-ping-request': {
         const { relay, seq, target } = command
-        return this.#sendTo(relay, (to) => outbox.send(to, { type: 'ping-request', seq, target }, true))
+        return this.#sendTo(relay, { type: 'ping-request', seq, target })
       }
       case 'send-relay-ack': {
         const { seq, target, reached, incarnation } = command
-        return this.#sendTo(command.to, (to) =>
-          outbox.send(to, { type: 'relay-ack', seq, target, reached, incarnation }, true),
-        )
+        return this.#sendTo(command.to, { type: 'relay-ack', seq, target, reached, incarnation })
       }
       case 'spread':
         return rumors.addMember(command.row)
@@ -71,27 +65,21 @@ export class MembershipExecutor {
     }
   }
 
-  #sendTo(name: string, send: (address: string) => void): void {
-    const address = this.addressOf(name)
-    if (address !== undefined) send(address)
+  #sendTo(name: string, message: Message): void {
+    const address = this.#deps.table.get(name)?.row.address
+    if (address !== undefined) this.#deps.outbox.send(address, message, true)
   }
 
   #ping(target: string, seq: number): void {
-    const { membership, state, outbox } = this.#deps
+    const { membership, state } = this.#deps
     const suspicion = membership.suspicionToSend(target)
-    this.#sendTo(target, (to) =>
-      outbox.send(
-        to,
-        {
-          type: 'ping',
-          seq,
-          targetHash: hash32(target),
-          hash: state.hash,
-          ...(suspicion && { suspicion }),
-        },
-        true,
-      ),
-    )
+    this.#sendTo(target, {
+      type: 'ping',
+      seq,
+      targetHash: hash32(target),
+      hash: state.hash,
+      ...(suspicion && { suspicion }),
+    })
   }
 
   /** Emits one event each time another node takes over this node's name. */

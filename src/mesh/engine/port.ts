@@ -110,8 +110,6 @@ export type MeshEvent =
       readonly ok: boolean
       readonly bytes: Uint8Array
     }
-  /** A request finished. `from` lists the members that did not reply in time. */
-  | { readonly kind: 'request-ended'; readonly id: string; readonly from: readonly string[] }
   | { readonly kind: 'join-accepted'; readonly address: string; readonly by: string }
   | {
       readonly kind: 'join-rejected'

@@ -1,8 +1,6 @@
 import type { Reply, Request } from '../wire/messages.ts'
 import type { Command } from './port.ts'
-import { type Outbox, Overload } from './deps.ts'
-
-export const MAX_OPEN_REQUESTS = 1000
+import type { EngineDeps } from './deps.ts'
 
 interface OpenRequest {
   readonly request: Request
@@ -11,42 +9,27 @@ interface OpenRequest {
   nextRetryMs: number
 }
 
-interface RequestsDeps {
-  readonly self: string
-  readonly retryMs: number
-  readonly outbox: Outbox
-  readonly addressOf: (name: string) => string | undefined
-}
-
 /**
  * Sends requests to members. Each request is retried until the member replies or the request times out. Receivers
- * deduplicate retries and cache replies.
+ * deduplicate retries and cache replies. The SDK's `Queries` limits the open requests and reports their timeouts.
  */
 export class Requests {
-  readonly #deps: RequestsDeps
+  readonly #deps: EngineDeps
   readonly #open = new Map<string, OpenRequest>()
   readonly #replyCache = new ReplyCache()
-  readonly #overload: Overload
 
-  constructor(deps: RequestsDeps) {
+  constructor(deps: EngineDeps) {
     this.#deps = deps
-    this.#overload = new Overload('requests', deps.outbox)
   }
 
   start(nowMs: number, { id, to, name, bytes, timeoutMs }: Command & { readonly kind: 'request' }): void {
-    const { self, retryMs, outbox } = this.#deps
-    const isFull = this.#open.size >= MAX_OPEN_REQUESTS
-    if (isFull) this.#overload.reject(`${MAX_OPEN_REQUESTS} requests are already in flight`, nowMs)
-    if (isFull || to.length === 0 || this.#open.has(id)) {
-      outbox.event({ kind: 'request-ended', id, from: to })
-      return
-    }
-    const request: Request = { type: 'request', id, origin: self, name, bytes }
+    const { state, config } = this.#deps
+    const request: Request = { type: 'request', id, origin: state.self, name, bytes }
     this.#open.set(id, {
       request,
       waitingFor: new Set(to),
       deadlineMs: nowMs + timeoutMs,
-      nextRetryMs: nowMs + retryMs,
+      nextRetryMs: nowMs + config.requestRetryMs,
     })
     for (const member of to) this.#send(member, request)
   }
@@ -72,23 +55,18 @@ export class Requests {
     const open = this.#open.get(id)
     if (!open?.waitingFor.delete(from)) return
     this.#deps.outbox.event({ kind: 'reply', id, from, ok, bytes })
-    if (open.waitingFor.size === 0) this.#end(id, open)
+    if (open.waitingFor.size === 0) this.#open.delete(id)
   }
 
   wake(nowMs: number): void {
-    this.#overload.wake(nowMs)
     for (const [id, open] of this.#open) {
       if (nowMs >= open.deadlineMs) {
-        this.#end(id, open)
+        this.#open.delete(id)
       } else if (nowMs >= open.nextRetryMs) {
-        open.nextRetryMs = nowMs + this.#deps.retryMs
+        open.nextRetryMs = nowMs + this.#deps.config.requestRetryMs
         for (const member of open.waitingFor) this.#send(member, open.request)
       }
     }
-  }
-
-  get overloads(): number {
-    return this.#overload.rejections
   }
 
   nextWakeMs(): number {
@@ -98,18 +76,13 @@ export class Requests {
     return next
   }
 
-  #end(id: string, { waitingFor }: OpenRequest): void {
-    this.#open.delete(id)
-    this.#deps.outbox.event({ kind: 'request-ended', id, from: [...waitingFor] })
-  }
-
   #send(member: string, request: Request): void {
-    const address = this.#deps.addressOf(member)
+    const address = this.#deps.table.get(member)?.row.address
     if (address !== undefined) this.#deps.outbox.send(address, request)
   }
 
   #reply(to: string, id: string, { ok, bytes }: CachedReply): void {
-    this.#deps.outbox.send(to, { type: 'reply', id, from: this.#deps.self, ok, bytes })
+    this.#deps.outbox.send(to, { type: 'reply', id, from: this.#deps.state.self, ok, bytes })
   }
 }
 

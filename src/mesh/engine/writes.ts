@@ -16,7 +16,7 @@ export class Writes {
 
   constructor(deps: WriteDeps, nowMs: number) {
     this.#deps = deps
-    this.#overload = new Overload('writes', deps.outbox)
+    this.#overload = new Overload(deps.outbox)
     this.#rate = new UpdateRate(deps.config.updateRate, nowMs)
     this.#waiting = new QueuedWrites(deps.config.maxWaitingWrites)
   }

@@ -19,7 +19,7 @@ describe('queued writes', () => {
 describe('an overload', () => {
   it('is reported once at the first rejection, and its end is reported after a quiet period', () => {
     const outbox = new Outbox()
-    const overload = new Overload('writes', outbox)
+    const overload = new Overload(outbox)
     const events = () => outbox.take().map((effect) => effect.kind === 'event' && effect.event)
     overload.reject('full', 0)
     overload.reject('full again', 50)
