@@ -1,9 +1,9 @@
 import { hash32 } from '../wire/hash32.ts'
-import { checkRetention, DEFAULT_RETENTION_MS, type SeenIds } from './seen-window.ts'
+import { checkRetention, type SeenIds } from './seen-window.ts'
 
 interface RotatingBloomOptions {
   /** Each ID is remembered for between one and two retention periods. */
-  readonly retentionMs?: number
+  readonly retentionMs: number
   /**
    * The expected number of IDs per retention period. If more arrive, the filters rotate early so that the
    * false-positive rate does not rise.
@@ -26,10 +26,9 @@ export class RotatingBloom implements SeenIds {
   #current: BloomFilter
   #previous: BloomFilter
   #rotatedAtMs: number | undefined
-  #rotatedEarly = 0
 
   constructor(options: RotatingBloomOptions) {
-    const { retentionMs = DEFAULT_RETENTION_MS, expectedIds, falsePositiveRate, maxLifetimeMs } = options
+    const { retentionMs, expectedIds, falsePositiveRate, maxLifetimeMs } = options
     checkRetention(retentionMs, maxLifetimeMs)
     this.#retentionMs = retentionMs
     this.#current = new BloomFilter(expectedIds, falsePositiveRate / 2)
@@ -38,25 +37,9 @@ export class RotatingBloom implements SeenIds {
 
   testAndAdd(id: string, nowMs: number): boolean {
     this.#rotateIfDue(nowMs)
-    if (this.#previous.has(id)) return true
-    return this.#current.add(id)
-  }
-
-  size(nowMs: number): number {
-    this.#rotateIfDue(nowMs)
-    return this.#current.added + this.#previous.added
-  }
-
-  get byteLength(): number {
-    return this.#current.byteLength + this.#previous.byteLength
-  }
-
-  /**
-   * Counts the rotations that happened early because a filter was full. A rising count means that `expectedIds` is too
-   * small.
-   */
-  get rotatedEarly(): number {
-    return this.#rotatedEarly
+    if (this.#previous.has(id) || this.#current.has(id)) return true
+    this.#current.add(id)
+    return false
   }
 
   #rotateIfDue(nowMs: number): void {
@@ -64,7 +47,6 @@ export class RotatingBloom implements SeenIds {
     const ageMs = nowMs - this.#rotatedAtMs
     const full = this.#current.added >= this.#current.expectedIds
     if (ageMs < this.#retentionMs && !full) return
-    if (ageMs < this.#retentionMs) this.#rotatedEarly += 1
     this.#rotate(nowMs)
     // After two idle retention periods, both filters have expired.
     if (ageMs >= 2 * this.#retentionMs) this.#rotate(nowMs)
@@ -117,30 +99,14 @@ export class BloomFilter {
     return this.#bits.byteLength
   }
 
-  /** Adds the ID. Returns true if it was probably already present. */
-  add(id: string): boolean {
-    let known = true
-    let hash = hash32(id)
-    let step = hash32(id, SECOND_BASIS)
-    for (let index = 0; index < this.#hashes; index++) {
-      if (!this.#isSet(hash)) known = false
-      this.#set(hash)
-      hash = (hash + step) >>> 0
-      step = (step + index) >>> 0
-    }
-    if (!known) this.#added += 1
-    return known
+  add(id: string): void {
+    for (const bit of this.#bitsOf(id))
+      this.#bits[bit >>> 5] = (this.#bits[bit >>> 5] ?? 0) | (1 << (bit & 31))
+    this.#added += 1
   }
 
   has(id: string): boolean {
-    let hash = hash32(id)
-    let step = hash32(id, SECOND_BASIS)
-    for (let index = 0; index < this.#hashes; index++) {
-      if (!this.#isSet(hash)) return false
-      hash = (hash + step) >>> 0
-      step = (step + index) >>> 0
-    }
-    return true
+    return this.#bitsOf(id).every((bit) => ((this.#bits[bit >>> 5] ?? 0) & (1 << (bit & 31))) !== 0)
   }
 
   clear(): void {
@@ -148,13 +114,15 @@ export class BloomFilter {
     this.#added = 0
   }
 
-  #isSet(hash: number): boolean {
-    const bit = hash % this.#bitCount
-    return ((this.#bits[bit >>> 5] ?? 0) & (1 << (bit & 31))) !== 0
-  }
-
-  #set(hash: number): void {
-    const bit = hash % this.#bitCount
-    this.#bits[bit >>> 5] = (this.#bits[bit >>> 5] ?? 0) | (1 << (bit & 31))
+  #bitsOf(id: string): number[] {
+    const bits: number[] = []
+    let hash = hash32(id)
+    let step = hash32(id, SECOND_BASIS)
+    for (let index = 0; index < this.#hashes; index++) {
+      bits.push(hash % this.#bitCount)
+      hash = (hash + step) >>> 0
+      step = (step + index) >>> 0
+    }
+    return bits
   }
 }

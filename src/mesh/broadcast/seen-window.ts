@@ -4,11 +4,7 @@ import { DueQueue } from '../state/due-queue.ts'
 export interface SeenIds {
   /** Records the ID. Returns true if it was already present. */
   testAndAdd(id: string, nowMs: number): boolean
-  /** Returns an upper bound on the number of remembered IDs. */
-  size(nowMs: number): number
 }
-
-export const DEFAULT_RETENTION_MS = 3_600_000
 
 /**
  * Checks that the retention period exceeds a message's maximum time in transit. With a shorter period, a late duplicate
@@ -22,11 +18,9 @@ export function checkRetention(retentionMs: number, maxLifetimeMs: number): void
   )
 }
 
-const DEFAULT_MAX_IDS = 100_000
-
 interface SeenWindowOptions {
-  readonly retentionMs?: number
-  readonly maxIds?: number
+  readonly retentionMs: number
+  readonly maxIds: number
   /** The maximum time between the arrival of the first and last copies of a message. */
   readonly maxLifetimeMs: number
 }
@@ -40,13 +34,8 @@ export class SeenWindow implements SeenIds {
   readonly #maxIds: number
   readonly #ids = new Set<string>()
   readonly #queue: DueQueue<string>
-  #droppedEarly = 0
 
-  constructor({
-    retentionMs = DEFAULT_RETENTION_MS,
-    maxIds = DEFAULT_MAX_IDS,
-    maxLifetimeMs,
-  }: SeenWindowOptions) {
+  constructor({ retentionMs, maxIds, maxLifetimeMs }: SeenWindowOptions) {
     checkRetention(retentionMs, maxLifetimeMs)
     if (!Number.isInteger(maxIds) || maxIds < 1) {
       throw new RangeError(`maxIds must be a positive integer, got ${maxIds}`)
@@ -58,23 +47,10 @@ export class SeenWindow implements SeenIds {
   testAndAdd(id: string, nowMs: number): boolean {
     this.#expire(nowMs)
     if (this.#ids.has(id)) return true
-    if (this.#ids.size === this.#maxIds) {
-      this.#expire(Infinity, 1)
-      this.#droppedEarly += 1
-    }
+    if (this.#ids.size === this.#maxIds) this.#expire(Infinity, 1)
     this.#ids.add(id)
     this.#queue.add(nowMs, id)
     return false
-  }
-
-  size(nowMs: number): number {
-    this.#expire(nowMs)
-    return this.#ids.size
-  }
-
-  /** Counts IDs evicted before they expired. A rising count means that `maxIds` is too small. */
-  get droppedEarly(): number {
-    return this.#droppedEarly
   }
 
   #expire(nowMs: number, limit = Infinity): void {

@@ -23,15 +23,12 @@ export class LimitedEvents {
     this.#forward({ type: 'limited-event', origin, id, name, bytes, ttl, hops: 0 }, [])
   }
 
-  receive(from: string | undefined, event: LimitedEvent, nowMs: number): void {
+  receive(from: string, event: LimitedEvent, nowMs: number): void {
     const { outbox } = this.#deps
     if (this.#seen.testAndAdd(event.id, nowMs)) return
     const { origin, name, bytes } = event
     outbox.event({ kind: 'broadcast', origin, name, bytes })
-    this.#forward(
-      { ...event, hops: Math.min(event.hops + 1, MAX_HOPS) },
-      from === undefined ? [origin] : [origin, from],
-    )
+    this.#forward({ ...event, hops: Math.min(event.hops + 1, MAX_HOPS) }, [origin, from])
   }
 
   #forward(event: LimitedEvent, excluded: readonly string[]): void {

@@ -52,7 +52,12 @@ describe('a Bloom filter', () => {
 })
 
 describe('rotating Bloom filters', () => {
-  const options = { expectedIds: 10_000, falsePositiveRate: 0.01, maxLifetimeMs: 60_000 }
+  const options = {
+    retentionMs: HOUR_MS,
+    expectedIds: 10_000,
+    falsePositiveRate: 0.01,
+    maxLifetimeMs: 60_000,
+  }
 
   it('remember every ID for between one and two hours', () => {
     for (const firstMs of [0, 1000, HOUR_MS / 2, HOUR_MS - 1]) {
@@ -67,19 +72,17 @@ describe('rotating Bloom filters', () => {
 
   it('are empty after a long idle period', () => {
     const bloom = new RotatingBloom(options)
-    for (let index = 0; index < 1000; index++) bloom.testAndAdd(`id-${index}`, 0)
-    expect(bloom.size(0)).toBeGreaterThan(990)
-    expect(bloom.size(2 * HOUR_MS)).toBe(0)
+    const ids = Array.from({ length: 1000 }, (_, index) => `id-${index}`)
+    for (const id of ids) bloom.testAndAdd(id, 0)
+    expect(ids.filter((id) => bloom.testAndAdd(id, 0))).toEqual(ids)
+    expect(ids.filter((id) => bloom.testAndAdd(id, 2 * HOUR_MS))).toEqual([])
   })
 
-  it('keep a constant error rate and memory usage over 100,000 IDs', () => {
+  it('keep a constant error rate over 100,000 IDs', () => {
     const bloom = new RotatingBloom(options)
-    const bytes = bloom.byteLength
     let wrong = 0
     for (let index = 0; index < 100_000; index++) if (bloom.testAndAdd(`node-3:${index}`, 0)) wrong += 1
     expect(wrong / 100_000).toBeLessThanOrEqual(0.01)
-    expect(bloom.byteLength).toBe(bytes)
-    expect(bloom.rotatedEarly).toBeGreaterThanOrEqual(9)
   })
 
   it('remember the most recent IDs, no matter how many came before', () => {
