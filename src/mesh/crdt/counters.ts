@@ -116,7 +116,7 @@ export function writeCounts(writer: ByteWriter, counts: Counts): void {
 
 export function readCounts(reader: ByteReader): Counts {
   let previous = ''
-  const counts = reader.list(reader.remaining, MIN_COUNT_BYTES, () => {
+  const counts = reader.list(MIN_COUNT_BYTES, () => {
     const actor = reader.text(1, MAX_ACTOR_BYTES)
     const count = reader.varint()
     if (actor <= previous || count === 0) reader.fail()

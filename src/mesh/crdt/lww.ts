@@ -60,7 +60,7 @@ export class LwwMap<T> {
     return decodeWith(bytes, (reader) => {
       const registers = new Map<string, LwwRegister<T>>()
       let previous = ''
-      reader.list(reader.remaining, MIN_FIELD_BYTES, () => {
+      reader.list(MIN_FIELD_BYTES, () => {
         const key = reader.text(1, MAX_KEY_BYTES)
         const register = LwwRegister.decode(codec, reader.block(MAX_STATE_BYTES))
         if (register === undefined || key <= previous) reader.fail()

@@ -88,7 +88,7 @@ export class MvRegister<T> {
 function readSiblings<T>(codec: Codec<T>, reader: ByteReader, context: VectorClock): Array<Sibling<T>> {
   const { actors } = context
   const siblings: Array<Sibling<T>> = []
-  reader.list(reader.remaining, MIN_SIBLING_BYTES, () => {
+  reader.list(MIN_SIBLING_BYTES, () => {
     const dot = readDot(reader, context, actors, siblings.at(-1))
     const value = codec.decode(reader.block(MAX_STATE_BYTES))
     if (value === undefined) reader.fail()

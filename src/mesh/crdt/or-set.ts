@@ -103,7 +103,7 @@ function writeElements(writer: ByteWriter, elements: Elements, context: VectorCl
 function readElements(reader: ByteReader, context: VectorClock): Elements {
   const { actors } = context
   let previous: string | undefined
-  const elements = reader.list(reader.remaining, MIN_ELEMENT_BYTES, () => {
+  const elements = reader.list(MIN_ELEMENT_BYTES, () => {
     const element = reader.text(0, MAX_STATE_BYTES)
     const dots = readDots(reader, context, actors)
     if (dots.length === 0 || (previous !== undefined && element <= previous)) reader.fail()
@@ -115,7 +115,7 @@ function readElements(reader: ByteReader, context: VectorClock): Elements {
 
 function readDots(reader: ByteReader, context: VectorClock, actors: readonly string[]): Dot[] {
   let previous: Dot | undefined
-  return reader.list(reader.remaining, MIN_DOT_BYTES, () => {
+  return reader.list(MIN_DOT_BYTES, () => {
     previous = readDot(reader, context, actors, previous)
     return previous
   })

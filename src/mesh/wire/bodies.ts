@@ -6,13 +6,11 @@ import {
   MAX_ADDRESS_LENGTH,
   MAX_CLUSTER_LENGTH,
   MAX_DETAIL_BYTES,
-  MAX_DIGEST_ROWS,
+  MAX_ENTRIES,
   MAX_HOPS,
   MAX_ID_LENGTH,
   MAX_KEY_BYTES,
-  MAX_MEMBER_ROWS,
   MAX_NAME_LENGTH,
-  MAX_PIECES,
   MAX_VALUE_BYTES,
 } from './limits.ts'
 import { isVersionRange, type JoinRejection, type Message, type MessageType } from './messages.ts'
@@ -249,7 +247,5 @@ export function bodyCodec(type: MessageType): Body<Message> {
   return BODIES[type]
 }
 
-/** The maximum size of a delta or rumor frame, excluding its rows and pieces. */
-export const DELTA_OVERHEAD =
-  HEADER_BYTES + varintSize(MAX_MEMBER_ROWS) + varintSize(MAX_PIECES) + varintSize(MAX_DIGEST_ROWS)
-export const RUMOR_OVERHEAD = HEADER_BYTES + 4 + 1 + varintSize(MAX_MEMBER_ROWS) + varintSize(MAX_PIECES)
+/** The maximum size of a delta frame without its rows and pieces: the header and the lengths of three lists. */
+export const DELTA_OVERHEAD = HEADER_BYTES + 3 * varintSize(MAX_ENTRIES)

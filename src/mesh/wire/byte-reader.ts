@@ -56,11 +56,11 @@ export class ByteReader {
   }
 
   /**
-   * Reads a count-prefixed list. Fails early if the count exceeds `maxItems`, or if that many items cannot fit in the
-   * remaining bytes. This check keeps a small frame from triggering a large allocation.
+   * Reads a count-prefixed list. Fails early if that many items cannot fit in the remaining bytes. This check keeps
+   * a small frame from triggering a large allocation.
    */
-  list<T>(maxItems: number, minItemBytes: number, read: (reader: ByteReader) => T): T[] {
-    const count = this.#bounded(0, maxItems)
+  list<T>(minItemBytes: number, read: (reader: ByteReader) => T): T[] {
+    const count = this.varint()
     const items: T[] = []
     if (count * minItemBytes > this.remaining) this.fail()
     for (let index = 0; index < count && !this.#failed; index++) items.push(read(this))

@@ -26,11 +26,5 @@ export const MIN_DIGEST_ROW_BYTES = 6
 export const MIN_PIECE_BYTES = 7
 export const MIN_ENTRY_BYTES = 4
 
-/**
- * The maximum number of items that fit in one frame. A sender that respects the frame size limit never exceeds these
- * counts.
- */
-export const MAX_MEMBER_ROWS = Math.floor(MAX_BODY_BYTES / MIN_MEMBER_ROW_BYTES)
-export const MAX_DIGEST_ROWS = Math.floor(MAX_BODY_BYTES / MIN_DIGEST_ROW_BYTES)
-export const MAX_PIECES = Math.floor(MAX_BODY_BYTES / MIN_PIECE_BYTES)
+/** The number of entries that fit in one frame. Entries are the smallest items, so no list is longer. */
 export const MAX_ENTRIES = Math.floor(MAX_BODY_BYTES / MIN_ENTRY_BYTES)

@@ -3,12 +3,9 @@ import { type ByteReader, NO_BYTES } from './byte-reader.ts'
 import { type ByteWriter, varintSize } from './byte-writer.ts'
 import {
   MAX_ADDRESS_LENGTH,
-  MAX_DIGEST_ROWS,
   MAX_ENTRIES,
   MAX_KEY_BYTES,
-  MAX_MEMBER_ROWS,
   MAX_NAME_LENGTH,
-  MAX_PIECES,
   MAX_VALUE_BYTES,
   MAX_VALUE_TYPE,
   MIN_DIGEST_ROW_BYTES,
@@ -70,7 +67,7 @@ export function writeMemberRows(writer: ByteWriter, rows: readonly MemberRow[]):
 }
 
 export function readMemberRows(reader: ByteReader): MemberRow[] {
-  return reader.list(MAX_MEMBER_ROWS, MIN_MEMBER_ROW_BYTES, readMemberRow)
+  return reader.list(MIN_MEMBER_ROW_BYTES, readMemberRow)
 }
 
 export function digestRowSize({ name, generation, incarnation, max, collected }: DigestRow): number {
@@ -91,7 +88,7 @@ export function writeDigestRows(writer: ByteWriter, rows: readonly DigestRow[]):
 }
 
 export function readDigestRows(reader: ByteReader): DigestRow[] {
-  return reader.list(MAX_DIGEST_ROWS, MIN_DIGEST_ROW_BYTES, readDigestRow)
+  return reader.list(MIN_DIGEST_ROW_BYTES, readDigestRow)
 }
 
 function readDigestRow(reader: ByteReader): DigestRow {
@@ -113,7 +110,7 @@ export function writePieces(writer: ByteWriter, pieces: readonly Piece[]): void 
 }
 
 export function readPieces(reader: ByteReader): Piece[] {
-  return reader.list(MAX_PIECES, MIN_PIECE_BYTES, readPiece)
+  return reader.list(MIN_PIECE_BYTES, readPiece)
 }
 
 /** Returns an upper bound on a piece's encoded size, excluding its entries. Pass the highest possible `to`. */
@@ -144,7 +141,7 @@ function readPiece(reader: ByteReader): Piece {
   const from = reader.varint()
   const collected = reader.varint()
   let last = from
-  const entries = reader.list(MAX_ENTRIES, MIN_ENTRY_BYTES, () => {
+  const entries = reader.list(MIN_ENTRY_BYTES, () => {
     const entry = readEntry(reader, last)
     last = entry.version
     return entry

@@ -88,16 +88,15 @@ describe('string encoding', () => {
 })
 
 describe('a reader', () => {
-  it('[WIRE-5] does not read a list whose count exceeds the limit or the remaining bytes', () => {
-    const itemsRead = (max: number, minItemBytes: number) => {
+  it('[WIRE-5] does not read a list whose count exceeds the remaining bytes', () => {
+    const itemsRead = (minItemBytes: number) => {
       let items = 0
       const reader = new ByteReader(Uint8Array.of(3, 1, 1, 1, 1, 1))
-      reader.list(max, minItemBytes, () => ++items)
+      reader.list(minItemBytes, () => ++items)
       return [items, reader.failed]
     }
-    expect(itemsRead(3, 1)).toEqual([3, false])
-    expect(itemsRead(2, 1)).toEqual([0, true])
-    expect(itemsRead(3, 2)).toEqual([0, true])
+    expect(itemsRead(1)).toEqual([3, false])
+    expect(itemsRead(2)).toEqual([0, true])
   })
 
   it('[WIRE-5] returns only empty values after the first error', () => {
@@ -106,7 +105,7 @@ describe('a reader', () => {
     expect([reader.failed, reader.remaining]).toEqual([true, 0])
     const rest = [reader.byte(), reader.varint(), reader.uint32(), reader.text(0, 9), reader.visible(1)]
     expect(rest).toEqual([0, 0, 0, '', ''])
-    expect(reader.list(9, 1, () => 1)).toEqual([])
+    expect(reader.list(1, () => 1)).toEqual([])
     expect(reader.failed).toBe(true)
   })
 })

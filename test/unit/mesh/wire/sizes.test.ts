@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { DELTA_OVERHEAD, RUMOR_OVERHEAD } from '../../../../src/mesh/wire/bodies.ts'
+import { DELTA_OVERHEAD } from '../../../../src/mesh/wire/bodies.ts'
 import { digestRowSize, entrySize, memberRowSize, pieceOverhead } from '../../../../src/mesh/wire/records.ts'
 import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
 import type { Delta, Entry, Piece } from '../../../../src/mesh/wire/messages.ts'
@@ -53,9 +53,6 @@ describe('the size calculation', () => {
         expect(overestimate).toBeLessThanOrEqual(
           MAX_OVERESTIMATE + pieces.length * MAX_OVERESTIMATE_PER_PIECE,
         )
-        const rumor = { type: 'rumor', arcEnd: 1, spread: true, hops: 3, members, pieces } as const
-        const inMembers = sum(members.map(memberRowSize))
-        expect(RUMOR_OVERHEAD + inMembers + inPieces).toBeGreaterThanOrEqual(encodeFrame(rumor, 1).length)
       }),
     )
   })
