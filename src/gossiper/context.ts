@@ -192,16 +192,11 @@ export interface TraceDeps {
   readonly onSpan: (span: RoundSpan) => void
 }
 
-const SPAN_ID_DIGITS = 16
-
 /** Wraps `events` to report each exchange as a trace span. Exceptions from `onSpan` are logged and ignored. */
 export function traced({ events, runtime, log, onSpan }: TraceDeps): GossiperEvents {
-  const hexId = () => runtime.newId().replaceAll('-', '')
   const emitSpan = (round: EndedRound) => {
     try {
-      onSpan(
-        roundSpan(round, runtime.wallNowMs(), { traceId: hexId(), spanId: hexId().slice(-SPAN_ID_DIGITS) }),
-      )
+      onSpan(roundSpan(round, runtime))
     } catch (error) {
       logUnexpected(log, error)
     }

@@ -76,7 +76,7 @@ function engineConfig({ intervalMs, fanout }: GossiperConfig): Partial<EngineCon
 function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMeshDeps): void {
   switch (event.kind) {
     case 'round':
-      events.roundStarted(1)
+      events.roundStarted()
       return events.exchanged(event.peer, !event.mismatch, event.roundTripMs / 1000)
     case 'join-rejected':
       // Ignore rejections that do not come from a configured peer, because anyone who can reach the port can send one.

@@ -2,8 +2,7 @@
 export interface GossiperEvents {
   /** `route` is the matched route, or `other` if none matched. */
   requestFinished(route: string, method: string, status: number, seconds: number): void
-  /** A gossip round started. `peers` is the number of peers selected for it. */
-  roundStarted(peers: number): void
+  roundStarted(): void
   /** An exchange succeeded. `same` is true if the two nodes were already in sync. */
   exchanged(peer: string, same: boolean, seconds: number): void
   /** An exchange failed. `reason` comes from a fixed set, so it is safe to use as a metric label. */

@@ -2,7 +2,8 @@ import { isUtf8 } from 'node:buffer'
 import { errorMessage } from '../base/errors.ts'
 import type { Logger } from '../base/logger-port.ts'
 import { runGuarded, every, type Runtime } from '../base/runtime-port.ts'
-import { integerBelow, type RandomStream } from '../base/rng.ts'
+import type { RandomStream } from '../base/rng.ts'
+import { sample } from '../mesh/membership/sample.ts'
 import type { Board } from './player-board.ts'
 import type { GossiperEvents } from './events.ts'
 import { type PeerResponse, PeerError, type PeerPort } from './peer-client.ts'
@@ -58,8 +59,9 @@ export class FullExchange {
 
   /** Exchanges state with `fanout` random peers concurrently. Resolves when all exchanges have finished. */
   async round(): Promise<void> {
-    const chosen = this.#chosen()
-    this.#deps.events.roundStarted(chosen.length)
+    const idle = this.#deps.peers.filter((peer) => !this.#busy.has(peer))
+    const chosen = sample(this.#random, idle, this.#deps.fanout)
+    this.#deps.events.roundStarted()
     for (const peer of chosen) this.#busy.add(peer)
     await Promise.all(chosen.map((peer) => this.#exchange(peer).finally(() => this.#busy.delete(peer))))
   }
@@ -71,14 +73,6 @@ export class FullExchange {
     await runtime.sleep(this.#random.next() * intervalMs, this.#stop.signal)
     const tick = async () => runGuarded(runtime, () => this.round())
     await every(runtime, this.#stop.signal, tick, () => intervalMs)
-  }
-
-  #chosen(): string[] {
-    const idle = this.#deps.peers.filter((peer) => !this.#busy.has(peer))
-    const chosen: string[] = []
-    while (chosen.length < this.#deps.fanout && idle.length > 0)
-      chosen.push(...idle.splice(integerBelow(this.#random, idle.length), 1))
-    return chosen
   }
 
   /**

@@ -1,3 +1,4 @@
+import { sameBytes } from '../mesh/crdt/encoding.ts'
 import { MvRegister } from '../mesh/crdt/mv-register.ts'
 import type { ValueType } from '../mesh/shared/value-types.ts'
 import { type BigIntJson, isBigIntObject, parseBigIntJson } from '../base/exact-json.ts'
@@ -69,12 +70,13 @@ export const siblingsForm: PlayerForm<Causal> = {
   },
   winner: (value) => value.values.reduce(laterState),
   write: (current, actor, state) => (current ?? MvRegister.empty(playerCodec)).write(actor, state),
-  isKnown: (current, incoming) => toBase64(current.encode()) === toBase64(current.merge(incoming).encode()),
+  isKnown: (current, incoming) => sameBytes(current.encode(), current.merge(incoming).encode()),
   toJson(value) {
     const [winner, ...others] = value.values.toSorted((a, b) => compareStates(b, a))
     const siblings = others.map((state) => `{${stateJsonFields(state)}}`).join(',')
     const more = others.length === 0 ? '' : `,"siblings":[${siblings}]`
-    return `{${winner ? stateJsonFields(winner) : ''}${more},"context":"${toBase64(value.encode())}"}`
+    const context = Buffer.from(value.encode()).toString('base64')
+    return `{${winner ? stateJsonFields(winner) : ''}${more},"context":"${context}"}`
   },
   fromJson(state, { context, ...others }) {
     // Ignore `siblings`, which exists only for clients. Nodes read the same data from `context`.
@@ -98,12 +100,6 @@ export const siblingsForm: PlayerForm<Causal> = {
 function decodeCausal(bytes: Uint8Array): Causal | undefined {
   const value = MvRegister.decode(playerCodec, bytes)
   return value && value.values.length > 0 ? value : undefined
-}
-
-function toBase64(bytes: Uint8Array): string {
-  let text = ''
-  for (const byte of bytes) text += String.fromCharCode(byte)
-  return btoa(text)
 }
 
 /** Returns an empty array if the input is not valid base64. */

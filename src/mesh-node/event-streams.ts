@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import { RequestRejectedError } from '../platform/http/problems.ts'
+import { toJsonLine } from './json-lines.ts'
 
 export const MAX_STREAMS = 32
 /** The server disconnects a client once this many bytes are waiting to be sent to it. */
@@ -14,13 +15,8 @@ export type Subscribe = (listener: (event: unknown) => void) => () => void
 
 /** Streams events to HTTP clients as newline-delimited JSON until either side closes the connection. */
 export class EventStreams {
-  readonly #toJson: (value: unknown) => string
   /** Maps each open stream to the function that stops writing to it. */
   readonly #open = new Map<ServerResponse, () => void>()
-
-  constructor(toJson: (value: unknown) => string) {
-    this.#toJson = toJson
-  }
 
   open(res: ServerResponse, subscribe: Subscribe): void {
     if (this.#open.size >= MAX_STREAMS)
@@ -53,7 +49,7 @@ export class EventStreams {
     }
     const unsubscribe = subscribe((event) => {
       try {
-        write(this.#toJson(event))
+        write(toJsonLine(event))
       } catch (error) {
         // Disconnect, so that the client knows that it missed an event. The event's emitter reports the error.
         res.destroy()

@@ -159,15 +159,11 @@ function eventView(event: NodeEvent, withRounds: boolean, runtime: Runtime): Eve
   }
 }
 
-const SPAN_ID_DIGITS = 16
-
 /** Formats a gossip round as a trace span. The span's duration is the smoothed round-trip time. */
 function roundView(
   { peer, roundTripMs, mismatch }: NodeEvent & { readonly kind: 'round' },
   runtime: Runtime,
 ): EventView {
-  const hexId = () => runtime.newId().replaceAll('-', '')
-  const ids = { traceId: hexId(), spanId: hexId().slice(-SPAN_ID_DIGITS) }
   const round = { peer, durationMs: roundTripMs, mismatch }
-  return { event: 'round', ...roundSpan(round, runtime.wallNowMs(), ids) }
+  return { event: 'round', ...roundSpan(round, runtime) }
 }

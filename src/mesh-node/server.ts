@@ -13,7 +13,6 @@ import {
   type ServerDeps,
 } from './app.ts'
 import { EventStreams } from './event-streams.ts'
-import { toJsonLine } from './json-lines.ts'
 
 /**
  * The maximum number of connections, including streams. At the limit, the server closes the oldest connection that has
@@ -27,7 +26,7 @@ export const MAX_HEADER_BYTES = 8_192
 /** Serves HTTP on connections that the mesh listener accepts and hands over. */
 export class MeshServer {
   readonly #server: Server
-  readonly #streams = new EventStreams(toJsonLine)
+  readonly #streams = new EventStreams()
   /** Maps each open connection to its current timeout. */
   readonly #sockets = new Map<Socket, NodeJS.Timeout>()
   readonly #limit = new ConnectionLimit<Socket>(MAX_CONNECTIONS)

@@ -1,3 +1,5 @@
+import { compareStrings } from '../crdt/encoding.ts'
+
 /**
  * Builds the broadcast tree (El-Ansary et al., "Efficient Broadcast in Structured P2P Networks", 2003).
  *
@@ -29,9 +31,7 @@ export interface Child {
 
 /** Orders members by ring position and breaks ties by name. */
 export function compareRingNodes(a: RingNode, b: RingNode): number {
-  if (a.position !== b.position) return a.position - b.position
-  if (a.name === b.name) return 0
-  return a.name < b.name ? -1 : 1
+  return a.position - b.position || compareStrings(a.name, b.name)
 }
 
 /** Returns the index of the first member at or after `place` in the sorted ring. */

@@ -1,3 +1,4 @@
+import { compareStrings } from '../crdt/encoding.ts'
 import { hash32 } from '../wire/hash32.ts'
 
 /** With 256 points per node, the busiest of ten nodes gets about 20% more keys than average. */
@@ -42,7 +43,7 @@ export class HashRing {
   add(node: string): boolean {
     if (this.#nodes.has(node)) return false
     this.#nodes.add(node)
-    this.#points = mergePoints(this.#points, this.#createPoints(node))
+    this.#points = this.#points.concat(this.#createPoints(node)).sort(comparePoints)
     return true
   }
 
@@ -71,11 +72,10 @@ export class HashRing {
   }
 
   #createPoints(node: string): Point[] {
-    const points = Array.from({ length: this.#virtualNodes }, (_, index) => ({
+    return Array.from({ length: this.#virtualNodes }, (_, index) => ({
       position: hash32(`${index}#${node}`),
       node,
     }))
-    return points.sort(comparePoints)
   }
 
   /** Returns the index of the first point at or after `position`, wrapping around at the end of the ring. */
@@ -93,16 +93,5 @@ export class HashRing {
 
 /** Orders points by position and breaks ties by node name. */
 function comparePoints(a: Point, b: Point): number {
-  return a.position - b.position || (a.node < b.node ? -1 : Number(a.node > b.node))
-}
-
-function mergePoints(left: readonly Point[], right: readonly Point[]): Point[] {
-  const points: Point[] = []
-  let next = 0
-  for (const point of left) {
-    for (let other = right[next]; other && comparePoints(other, point) < 0; other = right[++next])
-      points.push(other)
-    points.push(point)
-  }
-  return points.concat(right.slice(next))
+  return a.position - b.position || compareStrings(a.node, b.node)
 }

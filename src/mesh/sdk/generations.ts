@@ -1,4 +1,4 @@
-import { mkdir, open, readFile, rename } from 'node:fs/promises'
+import { mkdir, open, readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { errorMessage, isError } from '../../base/errors.ts'
 
@@ -59,13 +59,7 @@ async function save(folder: string, generation: number): Promise<void> {
   const path = join(folder, GENERATION_FILE)
   const temporary = `${path}.new`
   await mkdir(folder, { recursive: true })
-  const file = await open(temporary, 'w')
-  try {
-    await file.writeFile(`${generation}\n`)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+  await writeFile(temporary, `${generation}\n`, { flush: true })
   await rename(temporary, path)
   await syncFolder(folder)
 }

@@ -1,3 +1,5 @@
+import { runGuarded } from '../../base/runtime-port.ts'
+
 /** The maximum number of listeners. Reaching it usually means that the application is leaking listeners. */
 export const MAX_LISTENERS = 10_000
 
@@ -33,12 +35,7 @@ export class Listeners<T> {
   }
 
   call(listener: Listener<T>, item: T): void {
-    try {
-      const result = listener(item)
-      if (result instanceof Promise) result.catch((error: unknown) => this.#onError(error))
-    } catch (error) {
-      this.#onError(error)
-    }
+    runGuarded({ reportError: this.#onError }, () => listener(item))
   }
 }
 

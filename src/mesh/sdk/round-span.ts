@@ -1,3 +1,5 @@
+import type { Runtime } from '../../base/runtime-port.ts'
+
 /** The result of one gossip exchange. */
 export interface EndedRound {
   readonly peer: string
@@ -6,12 +8,6 @@ export interface EndedRound {
   readonly mismatch?: boolean
   /** A short code that says why the exchange failed. */
   readonly failure?: string
-}
-
-export interface SpanIds {
-  /** A trace ID has 32 hex digits, and a span ID has 16. */
-  readonly traceId: string
-  readonly spanId: string
 }
 
 /** A trace span that uses OpenTelemetry's field names. */
@@ -25,14 +21,18 @@ export interface RoundSpan {
 }
 
 const MICROSECONDS_PER_MS = 1_000
+/** A trace ID has 32 hex digits, like a UUID, and a span ID has half as many. */
+const SPAN_ID_DIGITS = 16
 
-/** Creates the span for an exchange that ended at `endMs`. */
-export function roundSpan(round: EndedRound, endMs: number, { traceId, spanId }: SpanIds): RoundSpan {
+/** Creates the span for an exchange that has just ended. */
+export function roundSpan(round: EndedRound, runtime: Runtime): RoundSpan {
   const { peer, durationMs, mismatch, failure } = round
+  const endMs = runtime.wallNowMs()
+  const hexId = () => runtime.newId().replaceAll('-', '')
   return {
     name: 'gossip.round',
-    trace_id: traceId,
-    span_id: spanId,
+    trace_id: hexId(),
+    span_id: hexId().slice(-SPAN_ID_DIGITS),
     start_time: new Date(endMs - durationMs).toISOString(),
     end_time: new Date(endMs).toISOString(),
     attributes: {

@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { isInteger, isObject, tryParseJson } from '../../base/exact-json.ts'
 import { MAX_ID_LENGTH } from '../wire/limits.ts'
 import { commonVersion, isVersionRange, type VersionRange } from '../wire/messages.ts'
 import { isCluster, isVisible } from '../wire/strings.ts'
@@ -74,11 +75,12 @@ export class HelloReader {
 const BAD_HELLO: HelloResult = { kind: 'fault', reason: 'bad_hello' }
 
 function parseHello(input: string, rest: Uint8Array): HelloResult {
-  const fields = parseFields(input)
+  const fields = tryParseJson(input)
+  if (!isObject(fields)) return BAD_HELLO
   const { oldestVersion, newestVersion, cluster, address, dialable, instance, sequence } = fields
   const valid =
-    isVersion(oldestVersion) &&
-    isVersion(newestVersion) &&
+    isInteger(oldestVersion) &&
+    isInteger(newestVersion) &&
     isVersionRange({ oldest: oldestVersion, newest: newestVersion }) &&
     typeof cluster === 'string' &&
     isCluster(cluster) &&
@@ -86,25 +88,11 @@ function parseHello(input: string, rest: Uint8Array): HelloResult {
     typeof dialable === 'boolean' &&
     typeof instance === 'string' &&
     isVisible(instance, MAX_ID_LENGTH) &&
-    typeof sequence === 'number' &&
-    Number.isSafeInteger(sequence)
+    isInteger(sequence)
   if (!valid) return BAD_HELLO
   if (!isAddress(address)) return { kind: 'fault', reason: 'bad_hello_address' }
   const hello = { oldestVersion, newestVersion, cluster, address, dialable, instance, sequence }
   return { kind: 'hello', hello, rest }
-}
-
-function parseFields(input: string): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(input)
-    return typeof value === 'object' && value !== null ? { ...value } : {}
-  } catch {
-    return {}
-  }
-}
-
-function isVersion(value: unknown): value is number {
-  return typeof value === 'number' && Number.isInteger(value)
 }
 
 interface LocalIdentity {

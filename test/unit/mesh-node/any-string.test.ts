@@ -10,7 +10,6 @@ import { seededStream } from '../../../src/base/rng.ts'
 import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
 import { createMeshApp } from '../../../src/mesh-node/app.ts'
 import { EventStreams } from '../../../src/mesh-node/event-streams.ts'
-import { toJsonLine } from '../../../src/mesh-node/json-lines.ts'
 import { createNodeControl } from '../../../src/mesh-node/node-control.ts'
 import { OrSet } from '../../../src/mesh/crdt/or-set.ts'
 import { createNode } from '../../../src/mesh/sdk/create-node.ts'
@@ -68,7 +67,7 @@ async function serve(node: GossipNode) {
   })
   const access = { security: 'plain', openReads: false } as const
   const deps = { node: control, access, hostNames: [], runtime, log: silentLogger }
-  const server = createServer(createMeshApp(deps, new EventStreams(toJsonLine)))
+  const server = createServer(createMeshApp(deps, new EventStreams()))
   cleanups.push(() => server.close().closeAllConnections())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo

@@ -2,7 +2,6 @@ import request from 'supertest'
 import { errorOnlyLogger } from '../../../src/base/logger-port.ts'
 import { createMeshApp } from '../../../src/mesh-node/app.ts'
 import { EventStreams } from '../../../src/mesh-node/event-streams.ts'
-import { toJsonLine } from '../../../src/mesh-node/json-lines.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { FakeNode } from './fake-node.ts'
 
@@ -18,7 +17,7 @@ export function meshFixture() {
       runtime: manualRuntime().runtime,
       log: errorOnlyLogger((line) => errors.push(line)),
     },
-    new EventStreams(toJsonLine),
+    new EventStreams(),
   )
   return { node, errors, api: request(app) }
 }
