@@ -1,5 +1,3 @@
-import { once } from 'node:events'
-import { connect } from 'node:net'
 import { errorMessage } from '../base/errors.ts'
 import { silentLogger } from '../base/logger-port.ts'
 import { withDeadline } from '../base/runtime-port.ts'
@@ -22,6 +20,7 @@ import { findCluster } from './find-cluster.ts'
 import { type Command, count, runCommand } from './flags.ts'
 import { checkRecords } from './records.ts'
 import { EXIT_FAILED, EXIT_OK, printable, SHELL_COMMAND } from './terminal.ts'
+import { canConnect } from './up/checks.ts'
 
 const DOCTOR = {
   name: 'doctor',
@@ -258,7 +257,7 @@ async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Fi
     ]
   const findings = [ok(`${server} is reachable`)]
   if (serverInfo.version !== version()) findings.push(describeOtherVersion(server, serverInfo.version))
-  if (!(await canConnect(meshAddress)))
+  if (!(await canConnect(parseAddress(meshAddress), CONNECT_TIMEOUT_MS)))
     findings.push(
       failure(
         `the mesh address of ${server} is unreachable (${meshAddress})`,
@@ -304,17 +303,5 @@ async function fetchServerInfo(url: string): Promise<ServerInfo | string> {
   } catch (error) {
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error
     return errorMessage(cause)
-  }
-}
-
-async function canConnect(address: string): Promise<boolean> {
-  const socket = connect(parseAddress(address))
-  try {
-    await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) })
-    return true
-  } catch {
-    return false
-  } finally {
-    socket.destroy()
   }
 }

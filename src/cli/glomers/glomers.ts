@@ -5,7 +5,7 @@ import { limitReports, formatLimits, formatTarget } from '../../lab/maelstrom/be
 import { type Preset, type PresetSolution, PRESETS } from '../../lab/maelstrom/bench/presets/presets.ts'
 import { type AllRow, allTable } from '../../lab/maelstrom/bench/report/all-table.ts'
 import { formatRun, formatValidity } from '../../lab/maelstrom/bench/report/run-text.ts'
-import { isHelpRequested, flagLines, runCommand } from '../flags.ts'
+import { flagLines, isHelpRequested, runWithHelp } from '../flags.ts'
 import { BrokenPipeError, writeAll } from '../line-sink.ts'
 import { Progress } from '../progress.ts'
 import { EXIT_FAILED, EXIT_OK, printNotice } from '../terminal.ts'
@@ -15,7 +15,7 @@ import {
   FLAG_GROUPS,
   GLOMERS,
   type GlomersCommand,
-  glomersCommand,
+  readGlomersCommand,
   type RunCommand,
 } from './options.ts'
 import { KEPT_TEMPORARY_FOLDERS, runOnce, runUntilSignal, createWatcher } from './run.ts'
@@ -29,9 +29,8 @@ const EXIT_UNKNOWN = 2
 
 /** `gamemesh glomers`: a test bench for nodes that speak the Maelstrom protocol. */
 export async function glomers(argv: readonly string[]): Promise<number> {
-  return isHelpRequested(argv)
-    ? run({ what: 'help' })
-    : runCommand(GLOMERS, argv, (line) => run(glomersCommand(line)))
+  if (isHelpRequested(argv)) return run({ what: 'help' })
+  return runWithHelp(GLOMERS, argv, () => run(readGlomersCommand(argv)))
 }
 
 async function run(command: GlomersCommand): Promise<number> {

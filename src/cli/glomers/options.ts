@@ -175,10 +175,7 @@ export type AllCommand = ReturnType<typeof allCommand>
 export type GlomersCommand = { readonly what: 'help' | 'list' } | RunCommand | AllCommand
 
 export function readGlomersCommand(argv: readonly string[]): GlomersCommand {
-  return glomersCommand(readCommandLine(GLOMERS, argv))
-}
-
-export function glomersCommand(line: GlomersLine): GlomersCommand {
+  const line = readCommandLine(GLOMERS, argv)
   const [name] = line.args
   if (name === undefined) return { what: 'help' }
   if (name === 'list') return { what: name }

@@ -1,3 +1,4 @@
+import { isObject } from '../../base/exact-json.ts'
 import type { ControlCommand } from './commands.ts'
 import { printable } from '../terminal.ts'
 import { formatTable } from '../table.ts'
@@ -47,7 +48,7 @@ export function formatResponse(
 /** Formats one event from a stream. */
 export function formatStreamLine(line: unknown, { json }: Pick<ShowOptions, 'json'>): string {
   if (json) return jsonLine(line)
-  const { event, key, value, ...rest } = isRow(line) ? line : { value: line }
+  const { event, key, value, ...rest }: Row = isObject(line) ? line : { value: line }
   if (event === undefined)
     return `${stringify(key)} ${value === undefined ? '(deleted)' : stringify(value)}\n`
   const more = { ...(key !== undefined && { key }), ...(value !== undefined && { value }), ...rest }
@@ -69,7 +70,7 @@ function membersTable(members: readonly Row[]): string {
     stringify(member['state']),
     milliseconds(member['rtt_ms']),
     dash(member['phi']),
-    isRow(member['metadata']) && Object.keys(member['metadata']).length > 0
+    isObject(member['metadata']) && Object.keys(member['metadata']).length > 0
       ? stringify(member['metadata'])
       : '-',
   ])
@@ -99,10 +100,10 @@ function queryLines(response: unknown): string {
 
 /** Prints one line per field. Nested fields get dotted names. */
 function fields(value: unknown, before = ''): string {
-  if (!isRow(value)) return `${stringify(value)}\n`
+  if (!isObject(value)) return `${stringify(value)}\n`
   return Object.entries(value)
     .map(([name, item]) =>
-      isRow(item) ? fields(item, `${before}${name}.`) : `${before}${name}: ${stringify(item)}\n`,
+      isObject(item) ? fields(item, `${before}${name}.`) : `${before}${name}: ${stringify(item)}\n`,
     )
     .join('')
 }
@@ -113,15 +114,11 @@ function table(headers: readonly string[], rows: ReadonlyArray<readonly string[]
 
 function getRows(response: unknown, name: string): readonly Row[] {
   const list = field(response, name)
-  return Array.isArray(list) ? list.filter(isRow) : []
+  return Array.isArray(list) ? list.filter(isObject) : []
 }
 
 function field(response: unknown, name: string): unknown {
-  return isRow(response) ? response[name] : undefined
-}
-
-function isRow(value: unknown): value is Row {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
+  return isObject(response) ? response[name] : undefined
 }
 
 function milliseconds(value: unknown): string {

@@ -1,6 +1,7 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
+import { isObject, tryParseJson } from '../../base/exact-json.ts'
 import { parseAddress } from '../../mesh/transport/addresses.ts'
 import { HelloReader } from '../../mesh/transport/hello.ts'
 import { dial, discard, type SocketLayer } from '../../mesh/transport/socket-layer.ts'
@@ -54,10 +55,10 @@ export class MeshClient {
 
   #rejection({ statusCode }: IncomingMessage, text: string): Error {
     const problem = tryParseJson(text)
-    const type = problemField(problem, 'type')
-    const detail = problemField(problem, 'detail')
-    if (type?.startsWith(OTHER_SERVERS_PROBLEMS)) return new Error(`${this.#address}: ${OTHER_SERVER}`)
-    if (detail !== undefined) return new Error(`${this.#address}: ${printable(detail)}`)
+    const { type, detail } = isObject(problem) ? problem : {}
+    if (typeof type === 'string' && type.startsWith(OTHER_SERVERS_PROBLEMS))
+      return new Error(`${this.#address}: ${OTHER_SERVER}`)
+    if (typeof detail === 'string') return new Error(`${this.#address}: ${printable(detail)}`)
     return new Error(`${this.#address}: ${NO_NODE} (HTTP status ${statusCode})`)
   }
 
@@ -163,18 +164,4 @@ async function readBody(response: IncomingMessage): Promise<string> {
 /** A successful response from a node is JSON, JSON Lines or empty. */
 function isSuccess({ statusCode = 0, headers }: IncomingMessage): boolean {
   return statusCode === 204 || (statusCode < 300 && /json/.test(headers['content-type'] ?? ''))
-}
-
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
-}
-
-function problemField(problem: unknown, name: 'type' | 'detail'): string | undefined {
-  if (typeof problem !== 'object' || problem === null) return undefined
-  const value = (problem as Partial<Record<typeof name, unknown>>)[name]
-  return typeof value === 'string' ? value : undefined
 }

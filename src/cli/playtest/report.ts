@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { pluralize } from '../../status-text/format.ts'
 import type { PlaytestReport } from '../../testing/playtest/playtest.ts'
 import type { PlayedGame } from '../../testing/playtest/random-game.ts'
 import type { Finding, Step } from '../../testing/playtest/recording.ts'
@@ -15,9 +16,9 @@ export function formatReport(
   if (normalGames.length > 0)
     paragraphs.push(formatStatistics(normalGames), formatEndings(normalGames, hostileGames))
   if (rejectedStarts.length > 0)
-    paragraphs.push(`The rules rejected ${plural(rejectedStarts.length, 'start')}: ${rejectedStarts[0]}`)
+    paragraphs.push(`The rules rejected ${pluralize(rejectedStarts.length, 'start')}: ${rejectedStarts[0]}`)
 
-  paragraphs.push(`Found ${plural(findings.length, 'bug')} in ${plural(gameCount, 'game')}.`)
+  paragraphs.push(`Found ${pluralize(findings.length, 'bug')} in ${pluralize(gameCount, 'game')}.`)
   return `${paragraphs.join('\n\n')}\n`
 }
 
@@ -80,8 +81,4 @@ function winnersOf({ isFinished, result }: PlayedGame): string[] {
   if (named.length === 0) return ['no winner']
   // A computer's ID can start with a tab, which keeps it apart from every user ID.
   return named.map((name) => (typeof name === 'string' ? name.trim() : JSON.stringify(name)))
-}
-
-function plural(count: number, noun: string): string {
-  return `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`
 }

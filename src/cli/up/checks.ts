@@ -1,5 +1,7 @@
+import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { hasStore, listFolder, LOCK_FILE, VERSION_FILE } from '../../backend/storage/embedded/data-file.ts'
+import type { HostPort } from '../../mesh/transport/addresses.ts'
 import { type Environment, isSet } from '../../platform/config/env.ts'
 
 // Preflight checks for `gamemesh up`.
@@ -41,7 +43,9 @@ export async function findPortProblem(
  * addresses.
  */
 async function findPortConflict(host: string, port: number): Promise<string | undefined> {
-  const accepted = await Promise.all(LOOPBACKS.map((address) => acceptsConnections(address, port)))
+  const accepted = await Promise.all(
+    LOOPBACKS.map((address) => canConnect({ host: address, port }, CONNECT_TIMEOUT_MS)),
+  )
   return accepted.includes(true) ? 'EADDRINUSE' : listenRejection(host, port)
 }
 
@@ -53,17 +57,16 @@ function listenRejection(host: string, port: number): Promise<string | undefined
   })
 }
 
-function acceptsConnections(address: string, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: address, port, timeout: CONNECT_TIMEOUT_MS })
-    const finish = (result: boolean) => {
-      socket.destroy()
-      resolve(result)
-    }
-    socket.once('connect', () => finish(true))
-    socket.once('timeout', () => finish(false))
-    socket.once('error', () => finish(false))
-  })
+export async function canConnect(address: HostPort, timeoutMs: number): Promise<boolean> {
+  const socket = connect(address)
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(timeoutMs) })
+    return true
+  } catch {
+    return false
+  } finally {
+    socket.destroy()
+  }
 }
 
 /** `lost+found` exists if the data folder is the root of a file system. */

@@ -1,5 +1,6 @@
 import { closeSync, existsSync, fstatSync, openSync, renameSync, writeSync } from 'node:fs'
 import { StringDecoder } from 'node:string_decoder'
+import { isObject, tryParseJson } from '../../base/exact-json.ts'
 
 const MAX_LINE_LENGTH = 64 * 1024
 
@@ -96,11 +97,6 @@ export function readableLine(line: string): ReadableLine | undefined {
 }
 
 export function logRecord(line: string): Readonly<Record<string, unknown>> | undefined {
-  if (!line.startsWith('{')) return undefined
-  try {
-    const parsed: unknown = JSON.parse(line)
-    return typeof parsed === 'object' && parsed !== null ? { ...parsed } : undefined
-  } catch {
-    return undefined
-  }
+  const parsed = tryParseJson(line)
+  return isObject(parsed) ? parsed : undefined
 }
