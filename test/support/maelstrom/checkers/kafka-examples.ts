@@ -1,9 +1,5 @@
 import { checkKafka } from '../../../../src/lab/maelstrom/bench/checkers/kafka.ts'
-import {
-  checkCommits,
-  type CommitEvent,
-  type CommitsVerdict,
-} from '../../../../src/lab/maelstrom/bench/checkers/kafka-commits.ts'
+import { checkCommits, type CommitEvent } from '../../../../src/lab/maelstrom/bench/checkers/kafka-commits.ts'
 import type { KafkaOperation, Pair } from '../../../../src/lab/maelstrom/bench/checkers/kafka-history.ts'
 import {
   checkHistories,
@@ -26,9 +22,6 @@ const send = (msg: number, offset: number, options?: StepOptions) =>
 const poll = (pairs: readonly Pair[], options?: StepOptions) =>
   ok('poll', { k: 0 }, { msgs: { k: pairs } }, options)
 const assign = (options?: StepOptions) => ok('assign', ['k'], {}, options)
-/** A concurrent transaction that sends a message to one key and polls a message from another key. */
-const txn = (key: string, msg: number, polled: string, seen: number) =>
-  ok('txn', [{ key, msg }], { offsets: [0], msgs: { [polled]: [at(0, seen)] } }, { from: 0, to: 9 })
 
 const THREE = [send(1, 0), send(2, 1), send(3, 2)]
 const ALL: readonly Pair[] = [at(0, 1), at(1, 2), at(2, 3)]
@@ -78,7 +71,6 @@ const LOGS: readonly Example<KafkaOperation>[] = [
     poll([at(0, 1)], reader),
     send(1, 0),
   ]),
-  invalid('two transactions observe each other', 'G1c', [txn('a', 1, 'b', 2), txn('b', 2, 'a', 1)]),
   valid('every message is polled once, in order', [...THREE, poll(ALL, reader)]),
   valid('offsets have gaps', [send(1, 3), send(2, 90, { process: 2 }), poll([at(3, 1), at(90, 2)], reader)]),
   valid('a send with an unknown outcome is polled', [
@@ -160,7 +152,7 @@ const COMMITS: readonly Example<CommitEvent>[] = [
 ]
 
 export function kafkaExamples(): CheckedExample[] {
-  const listAnomalies = ({ invented, backwards, lost }: CommitsVerdict) =>
+  const listAnomalies = ({ invented, backwards, lost }: ReturnType<typeof checkCommits>) =>
     nonZero({ invented: invented.length, backwards: backwards.length, lost: lost.length })
   return [
     ...checkHistories('kafka', checkKafka, (verdict) => verdict['bad-error-types'], LOGS),

@@ -12,14 +12,17 @@ import { readFrontier, readRuns } from '../../../../src/lab/maelstrom/workloads/
 describe('an append-only log', () => {
   it('numbers its entries and never changes them', () => {
     const log = new AppendOnlyLog<string>()
-    expect([log.append('a'), log.append('b')]).toEqual([0, 1])
-    expect(log.put(0, 'x')).toBe(false)
-    expect([log.end, log.at(0), log.slice(1)]).toEqual([2, 'a', ['b']])
+    log.append('a')
+    log.append('b')
+    log.put(0, 'x')
+    expect([log.end, log.slice(0, 1), log.slice(1)]).toEqual([2, ['a'], ['b']])
   })
 
   it('does not advance past a gap until the gap is filled', () => {
     const log = new AppendOnlyLog<string>()
-    expect([log.put(2, 'c'), log.put(1, 'b'), log.put(2, 'c')]).toEqual([true, true, false])
+    log.put(2, 'c')
+    log.put(1, 'b')
+    log.put(2, 'c')
     expect(log.end).toBe(0)
     log.put(0, 'a')
     expect(log.slice(0)).toEqual(['a', 'b', 'c'])
@@ -27,7 +30,10 @@ describe('an append-only log', () => {
 
   it('drops entries that are too far ahead', () => {
     const log = new AppendOnlyLog<string>()
-    expect([log.put(MAX_AHEAD, 'a'), log.put(MAX_AHEAD + 1, 'b')]).toEqual([true, false])
+    log.put(MAX_AHEAD, 'a')
+    log.put(MAX_AHEAD + 1, 'b')
+    for (let index = 0; index < MAX_AHEAD; index++) log.put(index, 'x')
+    expect(log.slice(MAX_AHEAD)).toEqual(['a'])
   })
 })
 

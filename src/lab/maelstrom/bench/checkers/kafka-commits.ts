@@ -14,8 +14,6 @@ export interface CommitEvent {
   readonly final: boolean
 }
 
-export type CommitsVerdict = ReturnType<typeof checkCommits>
-
 interface CommitAnomaly {
   readonly key: string
   readonly node: string

@@ -18,13 +18,6 @@ export type KafkaOperation =
   | PollOperation
   | Operation<'assign', readonly string[], OffsetsByKey>
   | Operation<'crash', null, null>
-  // A transaction with several sends and a poll. The built-in load generator never sends transactions, but the checker
-  // supports them.
-  | Operation<
-      'txn',
-      readonly SentMessage[],
-      { readonly offsets: readonly number[]; readonly msgs: PairsByKey }
-    >
 
 export interface Send extends SentMessage {
   readonly operation: KafkaOperation
@@ -32,21 +25,11 @@ export interface Send extends SentMessage {
   readonly offset: number | undefined
 }
 
-export function extractSends(operation: KafkaOperation): Send[] {
-  if (operation.f === 'send') return [{ ...operation.value, operation, offset: operation.result?.offset }]
-  if (operation.f !== 'txn') return []
-  return operation.value.map((sent, index) => ({
-    ...sent,
-    operation,
-    offset: operation.result?.offsets[index],
-  }))
-}
-
 /** Returns the messages that a successful operation polled, grouped by key. */
 export function extractPolls(
   operation: KafkaOperation,
 ): readonly (readonly [key: string, pairs: readonly Pair[]])[] {
-  if (operation.outcome !== 'ok' || (operation.f !== 'poll' && operation.f !== 'txn')) return []
+  if (operation.outcome !== 'ok' || operation.f !== 'poll') return []
   return Object.entries(operation.result?.msgs ?? {})
 }
 
@@ -107,7 +90,8 @@ export function logsByKey(history: History<KafkaOperation>): Map<string, KeyLog>
     return log
   }
   for (const operation of history) {
-    for (const send of extractSends(operation)) getLog(send.key).addSend(send)
+    if (operation.f === 'send')
+      getLog(operation.value.key).addSend({ ...operation.value, operation, offset: operation.result?.offset })
     for (const [key, pairs] of extractPolls(operation)) {
       const log = getLog(key)
       for (const pair of pairs) log.addPolled(pair, operation)

@@ -1,13 +1,11 @@
 import { canonical, type Json } from '../../../../base/exact-json.ts'
 import type { History } from '../history.ts'
-import { DependencyGraph } from './dependency-graph.ts'
 import {
   type KafkaOperation,
   type KeyLog,
   logsByKey,
   type PollOperation,
   extractPolls,
-  extractSends,
 } from './kafka-history.ts'
 import { groupAnomalies, toVerdict, shortValue } from './verdict.ts'
 
@@ -24,14 +22,13 @@ const ANOMALIES = {
   'int-nonmonotonic-poll': 'messages out of order within one poll',
   'nonmonotonic-send': 'decreasing offsets for sends from one client',
   'precommitted-read': 'messages that were polled before they were sent',
-  G1c: 'operations that observed each other in a cycle',
 } as const
 
 type AnomalyType = keyof typeof ANOMALIES
 
 interface KafkaAnomaly {
   readonly type: AnomalyType
-  readonly key?: string
+  readonly key: string
   readonly what: Readonly<Record<string, Json>>
 }
 
@@ -51,7 +48,6 @@ export function checkKafka(history: History<KafkaOperation>) {
     ]),
     ...sendOrderAnomalies(history),
     ...pollOrderAnomalies(history, logs),
-    ...cycleAnomalies(history, logs),
   ]
   const groups = groupAnomalies(anomalies, ANOMALIES, formatAnomaly, MAX_LISTED)
   const types = groups.map(({ type }) => type)
@@ -73,7 +69,7 @@ export function checkKafka(history: History<KafkaOperation>) {
 }
 
 function formatAnomaly({ key, what }: KafkaAnomaly): string {
-  const fields = Object.entries(key === undefined ? what : { key, ...what })
+  const fields = Object.entries({ key, ...what })
   return fields.map(([name, value]) => `${name} ${shortValue(value)}`).join(', ')
 }
 
@@ -121,16 +117,15 @@ function unpolledAnomalies({ key, sends, polledAt, highestPolled }: KeyLog): Kaf
 /** When one process sends several messages to the same key, the acknowledged messages must get increasing offsets. */
 function sendOrderAnomalies(history: History<KafkaOperation>): KafkaAnomaly[] {
   const last = new Map<string, number>()
-  return history.flatMap((operation) =>
-    extractSends(operation).flatMap(({ key, msg, offset }): KafkaAnomaly[] => {
-      if (offset === undefined) return []
-      const { process } = operation
-      const before = last.get(`${process} ${key}`)
-      last.set(`${process} ${key}`, offset)
-      if (before === undefined || before < offset) return []
-      return [{ type: 'nonmonotonic-send', key, what: { process, message: msg, offsets: [before, offset] } }]
-    }),
-  )
+  return history.flatMap(({ f, process, value, result }): KafkaAnomaly[] => {
+    if (f !== 'send' || !result) return []
+    const { key, msg } = value
+    const { offset } = result
+    const before = last.get(`${process} ${key}`)
+    last.set(`${process} ${key}`, offset)
+    if (before === undefined || before < offset) return []
+    return [{ type: 'nonmonotonic-send', key, what: { process, message: msg, offsets: [before, offset] } }]
+  })
 }
 
 /**
@@ -158,55 +153,6 @@ function pollOrderAnomalies(
       }),
     )
   })
-}
-
-/**
- * Finds dependency cycles. A poll depends on the sends of the messages that it returns (wr), and a send depends on the
- * previous send to the same key (ww).
- *
- * Cycles with only ww edges are allowed, because two keys may order the same two writers differently. There are no rw
- * edges, because a poll does not have to return every available message.
- */
-function cycleAnomalies(history: History<KafkaOperation>, logs: ReadonlyMap<string, KeyLog>): KafkaAnomaly[] {
-  // Sends and polls outside of transactions cannot form a cycle.
-  if (!history.some(({ f }) => f === 'txn')) return []
-  const graph = new DependencyGraph(history.length)
-  const numbers = new Map(history.map((operation, index) => [operation, index]))
-  const addEdge = (from: KafkaOperation, to: KafkaOperation, kind: 'ww' | 'wr') =>
-    graph.add(numbers.get(from) ?? 0, numbers.get(to) ?? 0, kind)
-  for (const operation of history) {
-    for (const [key, pairs] of extractPolls(operation)) {
-      for (const [, message] of pairs) {
-        const send = logs.get(key)?.sendByMessage.get(canonical(message))
-        if (send) addEdge(send.operation, operation, 'wr')
-      }
-    }
-  }
-  for (const { sends } of logs.values()) {
-    const ordered = sends
-      .filter(({ offset }) => offset !== undefined)
-      .sort((a, b) => (a.offset ?? 0) - (b.offset ?? 0))
-    ordered.forEach(({ operation }, index) => {
-      const before = ordered[index - 1]
-      if (before) addEdge(before.operation, operation, 'ww')
-    })
-  }
-  const cycles = graph
-    .cyclesThrough('wr', ['ww', 'wr'])
-    .map((operations): KafkaAnomaly => ({ type: 'G1c', what: { operations } }))
-  return [...cycles, ...history.flatMap(selfReadAnomalies)]
-}
-
-/** A transaction must not poll a message that the same transaction sends. */
-function selfReadAnomalies(operation: KafkaOperation): KafkaAnomaly[] {
-  const sentMessages = new Set(extractSends(operation).map(({ key, msg }) => `${key} ${canonical(msg)}`))
-  return extractPolls(operation).flatMap(([key, pairs]) =>
-    pairs.flatMap(([, message]): KafkaAnomaly[] =>
-      sentMessages.has(`${key} ${canonical(message)}`)
-        ? [{ type: 'precommitted-read', key, what: { message, process: operation.process } }]
-        : [],
-    ),
-  )
 }
 
 /** Finds the stalest poll. A poll's lag is the age, in seconds, of the first acknowledged message that it missed. */

@@ -86,38 +86,21 @@ export class AppendOnlyLog<T> {
     return this.#entries.length
   }
 
-  append(entry: T): number {
+  append(entry: T): void {
     this.#entries.push(entry)
-    return this.#entries.length - 1
   }
 
-  /** Returns false if the entry is a duplicate or is too far ahead. */
-  put(index: number, entry: T): boolean {
-    if (index < this.end || this.#ahead.has(index)) return false
-    if (index === this.end) {
-      this.#entries.push(entry)
-      this.#closeGap()
-      return true
-    }
-    if (index > this.end + MAX_AHEAD) return false
+  /** Ignores an entry that is a duplicate or is too far ahead. */
+  put(index: number, entry: T): void {
+    if (index < this.end || index > this.end + MAX_AHEAD) return
     this.#ahead.set(index, entry)
-    return true
-  }
-
-  at(index: number): T | undefined {
-    return this.#entries[index]
+    for (let next = this.#ahead.get(this.end); next !== undefined; next = this.#ahead.get(this.end)) {
+      this.#ahead.delete(this.end)
+      this.#entries.push(next)
+    }
   }
 
   slice(from: number, to = this.end): T[] {
     return this.#entries.slice(from, to)
-  }
-
-  #closeGap(): void {
-    while (this.#ahead.size > 0) {
-      const end = this.end
-      const next = this.#ahead.get(end)
-      if (next === undefined || !this.#ahead.delete(end)) return
-      this.#entries.push(next)
-    }
   }
 }
