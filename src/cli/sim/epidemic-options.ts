@@ -1,3 +1,5 @@
+import { tryParseJson } from '../../base/exact-json.ts'
+import { MERGE_KINDS, type MergeKind } from '../../lab/simulator/cluster/cluster-options.ts'
 import {
   type Churn,
   DEDUPS,
@@ -15,7 +17,7 @@ import {
 import { BLOCKCHAIN_FANOUT } from '../../lab/simulator/compare/options.ts'
 import { textbookPush } from '../../lab/simulator/compare/scaling.ts'
 import { checkEpidemicOptions, MAX_NODES, OptionError } from '../../lab/simulator/epidemic/settings.ts'
-import { MERGES, type Merge, type Write } from '../../lab/simulator/epidemic/written-values.ts'
+import type { Write } from '../../lab/simulator/epidemic/written-values.ts'
 import { iterateNodes, readNodes, readPartitions, readStops } from '../../lab/simulator/world/schedule.ts'
 import { quote, seconds, text } from '../../platform/config/parsers.ts'
 import {
@@ -123,7 +125,7 @@ export const EPIDEMIC = {
       description: 'rate at which nodes leave and join, such as 2/s',
     },
     write: schedule("broadcast a write, such as 'score=10@node-3', and print the nodes' final values"),
-    merge: choice('how conflicting writes are merged', MERGES),
+    merge: choice('how conflicting writes are merged', MERGE_KINDS),
     duration: timeSpan('maximum duration of the run, in virtual time'),
     seconds: { placeholder: 'N', parse: seconds(0, 86_400), description: 'same as --duration, in seconds' },
     ...REPORT_FLAGS,
@@ -307,23 +309,16 @@ function readWrites(flags: EpidemicFlags, nodes: number) {
   return { writes: read.map(({ write }) => write), origins: read.map(({ origin }) => origin), merge }
 }
 
-function readWrite(input: string, nodes: number, merge: Merge): { write: Write; origin: number } {
+function readWrite(input: string, nodes: number, merge: MergeKind): { write: Write; origin: number } {
   const rejection = (allowed: string) =>
     new UsageError(`--write: ${JSON.stringify(input.slice(0, 80))} is not allowed; allowed: ${allowed}`)
   const [, key, json = '', node] = /^([^=]+)=(.+)@([^@]+)$/.exec(input) ?? []
-  const value = parseJson(json)
+  const value = tryParseJson(json) as Write['value'] | undefined
   if (key === undefined || node === undefined || value === undefined)
     throw rejection("a key, a JSON value and a node, such as 'score=10@node-3'")
+  if (typeof value === 'number' && !Number.isFinite(value)) throw rejection('finite numbers')
   if (merge === 'max' && !Number.isFinite(value)) throw rejection('a number, as --merge max requires')
   if (merge === 'crdt' && !(Number.isSafeInteger(value) && Number(value) >= 0))
     throw rejection('a non-negative integer, as --merge crdt requires')
   return { write: { key, value }, origin: readNode('--write', node, nodes) }
-}
-
-function parseJson(json: string): Write['value'] | undefined {
-  try {
-    return JSON.parse(json) as Write['value']
-  } catch {
-    return undefined
-  }
 }

@@ -1,5 +1,5 @@
 import { Epidemic, runEpidemic } from '../../lab/simulator/epidemic/epidemic.ts'
-import { collectFinalStates, writtenStates } from '../../lab/simulator/epidemic/written-values.ts'
+import { collectFinalStates, MERGE_RULES, NodeStates } from '../../lab/simulator/epidemic/written-values.ts'
 import { DEFAULT_OPTIONS, type EpidemicOptions } from '../../lab/simulator/epidemic/options.ts'
 import type { EpidemicObserver } from '../../lab/simulator/epidemic/observer.ts'
 import { plainContent } from '../../lab/simulator/epidemic/report.ts'
@@ -51,7 +51,7 @@ function runOne({ options: input, from: seed, writes, output }: EpidemicCommand)
   if (writes)
     observers.push({ delivery: (_atMs, node, from, id) => void (node === from && getContent([id])) })
   const epidemic: Epidemic = new Epidemic(options, combine(observers))
-  const states = writes && writtenStates(epidemic, writes.writes, writes.merge)
+  const states = writes && new NodeStates(epidemic, writes.writes, MERGE_RULES[writes.merge])
   runToEnd(epidemic)
   sink?.end()
   const report = epidemic.report()

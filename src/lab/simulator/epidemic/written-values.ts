@@ -2,10 +2,10 @@ import { type Json, jsonCodec } from '../../../mesh/crdt/codecs.ts'
 import { GCounter } from '../../../mesh/crdt/counters.ts'
 import { LwwRegister } from '../../../mesh/crdt/lww.ts'
 import { MvRegister } from '../../../mesh/crdt/mv-register.ts'
+import type { MergeKind } from '../cluster/cluster-options.ts'
 import { nodeName } from '../world/schedule.ts'
 import type { Epidemic } from './epidemic.ts'
 import { listNodes, type NodeContent } from './report.ts'
-import { OptionError } from './settings.ts'
 
 /** The content of a broadcast, which sets a key to a value. */
 export interface Write {
@@ -27,51 +27,39 @@ export interface MergeRule<V> {
   read(value: V): Json
 }
 
-export const MERGES = ['lww', 'vector', 'crdt', 'max'] as const
-export type Merge = (typeof MERGES)[number]
-
 /** The last write wins, according to the writers' clocks. */
 export const LAST_WRITER: MergeRule<LwwRegister<Json>> = {
-  write: (_known, { node, moment }, value) =>
-    new LwwRegister(jsonCodec, { nanos: moment, node }, jsonValue(value)),
+  write: (_known, { node, moment }, value) => new LwwRegister(jsonCodec, { nanos: moment, node }, value),
   merge: (a, b) => a.merge(b),
   read: ({ value }) => value,
 }
 
 /** Keeps all concurrent writes. Vector clocks detect which writes are concurrent. */
 export const SIBLINGS: MergeRule<MvRegister<Json>> = {
-  write: (known, { node }, value) => (known ?? MvRegister.empty(jsonCodec)).write(node, jsonValue(value)),
+  write: (known, { node }, value) => (known ?? MvRegister.empty(jsonCodec)).write(node, value),
   merge: (a, b) => a.merge(b),
   read: ({ values }) => (values.length === 1 ? (values[0] ?? null) : values),
 }
 
 /** Sums the values. */
 export const COUNTER: MergeRule<GCounter> = {
-  write: (known, { node }, value) => (known ?? GCounter.empty).increment(node, requireInteger(value)),
+  write: (known, { node }, value) => (known ?? GCounter.empty).increment(node, Number(value)),
   merge: (a, b) => a.merge(b),
   read: ({ value }) => value,
 }
 
 /** Keeps the greatest number. */
 export const GREATEST: MergeRule<number> = {
-  write: (known, _writer, value) => Math.max(known ?? -Infinity, finiteNumber(value)),
+  write: (known, _writer, value) => Math.max(known ?? -Infinity, Number(value)),
   merge: (a, b) => Math.max(a, b),
   read: (value) => value,
 }
 
-/** Rejects NaN and Infinity, which JSON would turn into null. */
-function jsonValue(value: Json): Json {
-  return typeof value === 'number' ? finiteNumber(value) : value
-}
-
-function finiteNumber(value: Json): number {
-  if (typeof value === 'number' && Number.isFinite(value)) return value
-  throw new OptionError('value', value, 'finite numbers')
-}
-
-function requireInteger(value: Json): number {
-  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value
-  throw new OptionError('value', value, 'non-negative integers')
+export const MERGE_RULES: Readonly<Record<MergeKind, MergeRule<unknown>>> = {
+  lww: LAST_WRITER,
+  max: GREATEST,
+  vector: SIBLINGS,
+  crdt: COUNTER,
 }
 
 type NodeState<V> = ReadonlyMap<string, V>
@@ -170,24 +158,9 @@ function serializeState(state: NodeContent): string {
   return JSON.stringify(Object.entries(state).toSorted(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-type WrittenStates = Pick<NodeStates<unknown>, 'read' | 'getContent'>
-
-export function writtenStates(epidemic: Epidemic, writes: readonly Write[], merge: Merge): WrittenStates {
-  switch (merge) {
-    case 'lww':
-      return new NodeStates(epidemic, writes, LAST_WRITER)
-    case 'max':
-      return new NodeStates(epidemic, writes, GREATEST)
-    case 'vector':
-      return new NodeStates(epidemic, writes, SIBLINGS)
-    default:
-      return new NodeStates(epidemic, writes, COUNTER)
-  }
-}
-
 export type FinalStates = ReturnType<typeof collectFinalStates>
 
-export function collectFinalStates(epidemic: Epidemic, states: WrittenStates) {
+export function collectFinalStates(epidemic: Epidemic, states: NodeStates<unknown>) {
   const { live, nodeStates } = epidemic.report()
   const isUp = (node: number) => epidemic.isUp(node)
   const listed = listNodes(live, epidemic.settings.messages, isUp, (node) => states.read(node))

@@ -1,5 +1,5 @@
 import { checkEpidemicOptions, OptionError } from '../epidemic/settings.ts'
-import { DEFAULT_OPTIONS, type EpidemicOptions, STRATEGIES, TOPOLOGIES } from '../epidemic/options.ts'
+import { DEFAULT_OPTIONS, type EpidemicOptions } from '../epidemic/options.ts'
 import { formatLatency, readLatency } from './latency-format.ts'
 
 /** The options that can be set in the page's form or in a query string. */
@@ -54,20 +54,14 @@ function parseParameter(name: Parameter, value: string): EpidemicOptions {
     case 'latency':
       return { latency: readLatency(value) }
     case 'strategy':
-      return { strategy: parseChoice(name, value, STRATEGIES) }
     case 'topology':
-      return { topology: parseChoice(name, value, TOPOLOGIES) }
+      // `checkEpidemicOptions` rejects an unknown name.
+      return { [name]: value }
     case 'origin':
       return { origins: [parseNumber(name, value)] }
     default:
       return { [name]: parseNumber(name, value) }
   }
-}
-
-function parseChoice<T extends string>(name: string, value: string, choices: readonly T[]): T {
-  const choice = choices.find((candidate) => candidate === value)
-  if (choice === undefined) throw new OptionError(name, value, choices.join(', '))
-  return choice
 }
 
 function parseNumber(name: string, value: string): number {

@@ -173,6 +173,8 @@ describe('gamemesh sim', () => {
     ['--nodes 10 --fanout 11', '--fanout: 11 is not allowed; allowed: whole numbers from 1 to 10'],
     ['--strategy shout', '--strategy: "shout" is not one of push, pull'],
     ['--topology star', '--topology: "star" is not one of full, ring'],
+    ['--write x=1e999@node-0', 'allowed: finite numbers'],
+    ['--write x=0.5@node-0 --merge crdt', 'allowed: a non-negative integer'],
     ['--latency soon', '--latency: "soon" is not a valid latency; expected 10ms'],
     ['--kill node-3', '--kill "node-3": expected exactly one @, followed by a time; allowed: node-3@500ms'],
     ['--kill node-10@1s', '--kill "node-10@1s": node-10 does not exist; allowed: node-0 to node-9'],

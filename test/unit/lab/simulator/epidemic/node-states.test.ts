@@ -109,13 +109,6 @@ describe('node state', () => {
       expect(state).toEqual({ x: value })
     })
 
-  it('rejects values that it cannot store', () => {
-    const write = (value: number, rule: MergeRule<unknown>) => () =>
-      rule.write(undefined, { node: 'a', moment: 1n }, value)
-    expect(write(NaN, LAST_WRITER as MergeRule<unknown>)).toThrow('value is NaN; allowed: finite numbers')
-    expect(write(0.5, COUNTER as MergeRule<unknown>)).toThrow('value is 0.5; allowed: non-negative integers')
-  })
-
   it('merges key by key and keeps keys that only one side has', () => {
     const mine = new Map([
       ['A', 1],

@@ -1,6 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
 import { Epidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
-import { type Write, writtenStates } from '../../../../../src/lab/simulator/epidemic/written-values.ts'
+import {
+  MERGE_RULES,
+  NodeStates,
+  type Write,
+} from '../../../../../src/lab/simulator/epidemic/written-values.ts'
 import type { EpidemicOptions } from '../../../../../src/lab/simulator/epidemic/options.ts'
 import { plainContent } from '../../../../../src/lab/simulator/epidemic/report.ts'
 import { traceLine } from '../../../../../src/lab/simulator/report/epidemic/epidemic-report.ts'
@@ -19,7 +23,7 @@ function runTrace(options: EpidemicOptions, writes?: readonly Write[]): Line[] {
   const epidemic: Epidemic = new Epidemic(options, {
     message: (...sent) => lines.push(JSON.parse(traceLine(epidemic, getContent, sent))),
   })
-  const states = writes && writtenStates(epidemic, writes, 'lww')
+  const states = writes && new NodeStates(epidemic, writes, MERGE_RULES.lww)
   const getContent = (broadcasts: readonly number[]) =>
     states?.getContent(broadcasts) ?? plainContent(broadcasts)
   epidemic.advance(Infinity)
