@@ -165,7 +165,7 @@ function writeUint32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value
 }
 
-function readUint32(bytes: Uint8Array, at: number): number {
+export function readUint32(bytes: Uint8Array, at: number): number {
   let value = 0
   for (let index = at; index < at + 4; index++) value = ((value << 8) | (bytes[index] ?? 0)) >>> 0
   return value

@@ -2,8 +2,7 @@ import { integerBelow, type RandomStream, seededStream } from '../../../base/rng
 import type { EngineConfig } from '../../../mesh/engine/config.ts'
 import type { MeshEvent } from '../../../mesh/engine/port.ts'
 import { Engine } from '../../../mesh/engine/engine.ts'
-import { CHECKSUM_OFFSET } from '../../../mesh/wire/frame.ts'
-import { HEADER_BYTES } from '../../../mesh/wire/limits.ts'
+import { CHECKSUM_OFFSET, readUint32 } from '../../../mesh/wire/frame.ts'
 import { type LinkQuality, Links } from '../world/links.ts'
 import { Scheduler } from '../world/scheduler.ts'
 import { Tally, type Trace } from '../world/trace.ts'
@@ -177,7 +176,7 @@ export class ClusterWorld {
   }
 
   #transmit(from: SimNode, to: string, bytes: Uint8Array): void {
-    this.trace?.add(from.name, `${to} ${readChecksum(bytes)}`)
+    this.trace?.add(from.name, `${to} ${readUint32(bytes, CHECKSUM_OFFSET)}`)
     if (++this.#transmitCount > (this.#options.maxFrames ?? Number.POSITIVE_INFINITY))
       throw new Error(
         `seed ${this.#options.seed}: exceeded ${this.#options.maxFrames} frames after ${this.nowMs} ms`,
@@ -198,13 +197,6 @@ export class ClusterWorld {
     }
     this.onFrame?.(from, to, bytes, arrives)
   }
-}
-
-/** Reads the header's checksum, which covers the whole frame. */
-function readChecksum(frame: Uint8Array): number {
-  let value = 0
-  for (let at = CHECKSUM_OFFSET; at < HEADER_BYTES; at++) value = ((value << 8) | (frame[at] ?? 0)) >>> 0
-  return value
 }
 
 /** Duplicates and corrupts frames in transit. */

@@ -45,8 +45,6 @@ export class SimNode {
   #shownMs = Number.NEGATIVE_INFINITY
   framesSent = 0
   bytesSent = 0
-  /** The number of frames sent to each address. */
-  readonly framesTo = new Map<string, number>()
 
   constructor(name: string, address: string, generation: number, engine: Engine, deps: SimNodeDeps) {
     this.name = name
@@ -148,7 +146,6 @@ export class SimNode {
   #send(to: string, bytes: Uint8Array): void {
     this.framesSent += 1
     this.bytesSent += bytes.length
-    this.framesTo.set(to, (this.framesTo.get(to) ?? 0) + 1)
     if (this.#mute) this.#deferred.push(() => this.#deps.send(this, to, bytes))
     else this.#deps.send(this, to, bytes)
   }

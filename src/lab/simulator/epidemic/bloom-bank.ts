@@ -1,9 +1,9 @@
+import { mixBits } from '../../../mesh/wire/hash32.ts'
 import { LN2, ln } from './exact-math.ts'
 import { ticks } from './latency.ts'
 import type { EpidemicOptions } from './options.ts'
 
 const HASH_BITS = 32
-const { imul } = Math
 
 type Sizes = Required<Pick<EpidemicOptions, 'nodes' | 'bloomIds' | 'bloomFalsePositives'>>
 
@@ -104,8 +104,5 @@ function bitsFor({ bloomIds, bloomFalsePositives }: Omit<Sizes, 'nodes'>): numbe
 
 /** A golden-ratio multiplication followed by the MurmurHash3 finalizer (Appleby, public domain). */
 function mix(value: number): number {
-  let hash = imul(value + 1, 0x9e3779b1)
-  hash = imul(hash ^ (hash >>> 16), 0x85ebca6b)
-  hash = imul(hash ^ (hash >>> 13), 0xc2b2ae35)
-  return (hash ^ (hash >>> 16)) >>> 0
+  return mixBits(Math.imul(value + 1, 0x9e3779b1))
 }

@@ -178,14 +178,6 @@ export class Epidemic {
     return Array.from({ length }, (_, index) => this.#links.at(node, index))
   }
 
-  /** Counts the IDs that are currently in the deduplication caches of all nodes. */
-  rememberedIds(): number {
-    const oldest = this.#network.nowTick - ticks(this.settings.dedupRetentionMs)
-    let count = 0
-    for (const at of this.#cells.informedAt) if (at >= 0 && at > oldest) count += 1
-    return count
-  }
-
   /** A cheaper alternative to `report`. `reached` counts the live nodes that have every broadcast. */
   stats() {
     return {

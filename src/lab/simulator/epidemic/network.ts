@@ -178,32 +178,23 @@ export class Network {
 
 /** Counts for rounds beyond this limit are added to the last round. */
 const MAX_ROUNDS = 100_000
-const FIRST_CAPACITY = 64
 
 /** A growable array with one counter per round. */
 export class RoundCounts {
-  #counts = new Float64Array(FIRST_CAPACITY)
-  #length = 0
+  readonly #counts: number[] = []
 
   get length(): number {
-    return this.#length
+    return this.#counts.length
   }
 
   /** Adds `count` to a round's counter. Rounds are numbered from 0. */
   add(round: number, count: number): void {
     const at = round < MAX_ROUNDS ? round : MAX_ROUNDS - 1
-    if (at >= this.#counts.length) this.#grow(at)
-    if (at >= this.#length) this.#length = at + 1
+    while (this.#counts.length <= at) this.#counts.push(0)
     this.#counts[at] = (this.#counts[at] ?? 0) + count
   }
 
   toArray(length: number): number[] {
     return Array.from({ length }, (_, round) => this.#counts[round] ?? 0)
-  }
-
-  #grow(at: number): void {
-    const larger = new Float64Array(2 * (at + 1))
-    larger.set(this.#counts)
-    this.#counts = larger
   }
 }

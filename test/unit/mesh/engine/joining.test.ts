@@ -106,11 +106,10 @@ describe('joining', () => {
     newcomer.command({ kind: 'join', addresses: ['nobody:1', 'node-0:1'] })
     mesh.world.play(1_000)
     expect(mesh.sizes()).toEqual(new Set([2]))
-    for (let ms = 0; ms < 60_000; ms += 100) {
-      const before = newcomer.framesTo.get('nobody:1') ?? 0
-      mesh.world.play(100)
-      if ((newcomer.framesTo.get('nobody:1') ?? 0) > before) attemptsMs.push(mesh.world.nowMs)
+    mesh.world.onFrame = (_from, to) => {
+      if (to === 'nobody:1') attemptsMs.push(mesh.world.nowMs)
     }
+    mesh.world.play(60_000)
     const pauses = attemptsMs.slice(1).map((ms, index) => ms - (attemptsMs[index] ?? 0))
     expect(pauses.every((pause, index) => pause >= (pauses[index - 1] ?? 0) - 100)).toBe(true)
     expect(pauses.at(-1)).toBeCloseTo(10_000, -3)

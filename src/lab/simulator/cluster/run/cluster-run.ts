@@ -13,7 +13,6 @@ import {
   measureAccuracy,
   type AccuracySample,
   timelineEvent,
-  type TimelineEvent,
   type TimelineKind,
   TimelineLog,
   collectViews,
@@ -32,8 +31,6 @@ const SETTLE_LIMIT_INTERVALS = 600
  * the end of this period.
  */
 const FORM_INTERVALS = 30
-/** The resolution at which formation and recovery times are measured, in probe intervals. */
-const STEP_INTERVALS = 1
 /** After a partition, convergence is checked this many times per probe interval. */
 const CHECKS_PER_INTERVAL = 10
 const MAX_SAMPLES = 100
@@ -62,9 +59,6 @@ export interface TracedMessage extends FrameDescription {
 
 export interface ClusterObserver {
   onMessage?(message: TracedMessage): void
-  onEvent?(event: TimelineEvent): void
-  /** Receives each trace line. The report's `traceHash` is the hash of these lines. */
-  onTraceLine?(line: string): void
   /** Receives the progress from 0 to 1, at most 100 times per run. */
   onProgress?(share: number): void
 }
@@ -92,7 +86,7 @@ class ClusterRun {
   readonly #config: EngineConfig
   readonly #world: ClusterWorld
   readonly #trace: Trace
-  readonly #timeline: TimelineLog
+  readonly #timeline = new TimelineLog()
   readonly #faults: ScheduledFaults
   readonly #falsePositives: FalsePositiveCounter
   readonly #keys: KeyPrograms
@@ -120,12 +114,8 @@ class ClusterRun {
     const world = new ClusterWorld({ seed, nodes, links, reportsDown, driftShare, config: this.#config })
     this.#world = world
     world.wire.faults = options.frames
-    this.#trace = new Trace(
-      () => world.nowMs,
-      observer.onTraceLine && ((line) => observer.onTraceLine?.(line)),
-    )
+    this.#trace = new Trace(() => world.nowMs)
     world.trace = this.#trace
-    this.#timeline = new TimelineLog((event) => observer.onEvent?.(event))
     const joins = this.#random('joins')
     const join = (node: SimNode) => joinBySeeds(world, joins, node)
     this.#supervisor = new Supervisor(world, join)
@@ -154,7 +144,8 @@ class ClusterRun {
     const { joinWithinMs, nodes } = this.#options
     this.#world.joinAll(joinWithinMs)
     const isFormed = () => this.#world.nodes.every(({ engine }) => engine.liveCount() === nodes)
-    if (this.#world.playUntil(isFormed, this.#zeroMs, this.#stepMs)) this.#formedAfterMs = this.#world.nowMs
+    if (this.#world.playUntil(isFormed, this.#zeroMs, this.#intervalMs))
+      this.#formedAfterMs = this.#world.nowMs
     this.#world.scheduler.playUntil(this.#zeroMs)
   }
 
@@ -183,7 +174,7 @@ class ClusterRun {
     links.quality = { ...links.quality, lossShare: 0, heldUpShare: 0 }
     if (this.#faults.heal() || wasFaulty) this.#note('heal', 'everything')
     const healedMs = this.#world.nowMs
-    if (this.#world.playUntil(() => this.#isSettled(), this.#limitMs, this.#stepMs))
+    if (this.#world.playUntil(() => this.#isSettled(), this.#limitMs, this.#intervalMs))
       this.#settledAfterMs = this.#world.nowMs - healedMs
     this.#sample()
   }
@@ -231,10 +222,6 @@ class ClusterRun {
 
   get #limitMs(): number {
     return SETTLE_LIMIT_INTERVALS * this.#intervalMs
-  }
-
-  get #stepMs(): number {
-    return STEP_INTERVALS * this.#intervalMs
   }
 
   /** The time since the mesh formed. */

@@ -104,17 +104,11 @@ const KINDS: Readonly<Partial<Record<MemberChange, TimelineKind>>> = {
 /** A bounded, chronological log of membership events and injected faults. */
 export class TimelineLog {
   readonly #events: TimelineEvent[] = []
-  readonly #notify: (event: TimelineEvent) => void
   #leftOut = 0
-
-  constructor(notify: (event: TimelineEvent) => void) {
-    this.#notify = notify
-  }
 
   add(event: TimelineEvent): void {
     if (this.#events.length < MAX_TIMELINE) this.#events.push(event)
     else this.#leftOut += 1
-    this.#notify(event)
   }
 
   timeline() {

@@ -10,6 +10,7 @@ import {
   type StateStyle,
   type Tone,
 } from '../../../../base/report.ts'
+import { STATE_AFTER } from './opinions.ts'
 import { EVENT_LABELS } from './timeline-text.ts'
 
 const TONES: Readonly<Partial<Record<TimelineEvent['kind'], Tone>>> = {
@@ -34,14 +35,6 @@ const STATES = {
   stopped: { label: 'are stopped', tone: 'red', isHollow: true },
 } as const satisfies Readonly<Record<string, StateStyle>>
 
-const BECOMES: Readonly<Partial<Record<TimelineEvent['kind'], keyof typeof STATES>>> = {
-  start: 'running',
-  resume: 'running',
-  kill: 'stopped',
-  leave: 'stopped',
-  pause: 'paused',
-}
-
 /** Builds the animation that replays membership events, with the nodes drawn in a circle. */
 export function membershipFlow(report: ClusterReport, cursor: NonNullable<Ring['cursor']>): Section {
   const { nodes, timeline } = report
@@ -51,10 +44,8 @@ export function membershipFlow(report: ClusterReport, cursor: NonNullable<Ring['
   const shown = all.slice(0, MAX_RING_EVENTS)
   const leftOut = all.length - shown.length + timeline.leftOut
   const styles = Object.fromEntries(
-    shown
-      .map(([, , , style]) => [style, eventStyle(style)] as const)
-      .filter(([, style]) => style !== undefined),
-  ) as Readonly<Record<string, EventStyle>>
+    shown.map(([, , , kind]) => [kind, eventStyle(kind as TimelineEvent['kind'])]),
+  )
   return {
     title: 'Membership events',
     text: [
@@ -76,11 +67,8 @@ export function membershipFlow(report: ClusterReport, cursor: NonNullable<Ring['
   }
 }
 
-function eventStyle(kind: string): EventStyle | undefined {
-  const labels: Readonly<Record<string, string>> = EVENT_LABELS
-  const tones: Readonly<Record<string, Tone | undefined>> = TONES
-  const text = labels[kind]
-  return text === undefined ? undefined : { label: text, tone: tones[kind] ?? 'blue' }
+function eventStyle(kind: TimelineEvent['kind']): EventStyle {
+  return { label: EVENT_LABELS[kind], tone: TONES[kind] ?? 'blue' }
 }
 
 function toRingEvent(
@@ -89,7 +77,7 @@ function toRingEvent(
 ): RingEvent[] {
   const [from, to] = [numbers.get(observer), numbers.get(subject)]
   if (to === undefined) return []
-  const becomes = observer === 'world' ? BECOMES[kind] : undefined
+  const becomes = observer === 'world' ? STATE_AFTER[kind] : undefined
   const event = [
     Math.round(atMs * 1000) / 1000,
     from === undefined || from === to ? -1 : from,

@@ -53,7 +53,7 @@ export function opinionSpans(
   return spans
 }
 
-const STATES: Readonly<Partial<Record<TimelineEvent['kind'], TruthSpan['state']>>> = {
+export const STATE_AFTER: Readonly<Partial<Record<TimelineEvent['kind'], TruthSpan['state']>>> = {
   start: 'running',
   resume: 'running',
   pause: 'paused',
@@ -72,7 +72,7 @@ export function truthSpans(
   let state: TruthSpan['state'] = 'running'
   let sinceMs = fromMs
   for (const { observer, kind, subject: who, atMs } of events) {
-    const next = observer === WORLD && who === subject ? STATES[kind] : undefined
+    const next = observer === WORLD && who === subject ? STATE_AFTER[kind] : undefined
     if (next === undefined || next === state) continue
     if (atMs > sinceMs) spans.push({ fromMs: sinceMs, toMs: atMs, state })
     state = next

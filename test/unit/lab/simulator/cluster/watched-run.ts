@@ -39,13 +39,12 @@ export function watched(
   options: Partial<ClusterRunOptions> = {},
   schedule: Partial<FaultSchedule> = {},
 ): WatchedRun {
-  const events: TimelineEvent[] = []
   const messages: TracedMessage[] = []
   const report = runCluster(
     { ...QUIET, ...options, schedule: { ...NO_FAULTS, ...schedule } },
-    { onEvent: (event) => events.push(event), onMessage: (message) => messages.push(message) },
+    { onMessage: (message) => messages.push(message) },
   )
-  return { report, events, messages }
+  return { report, events: report.timeline.events, messages }
 }
 
 /** Returns the kinds of event that an observer reported about a node, in order. */

@@ -11,16 +11,6 @@ function deliveries(options: EpidemicOptions): Map<string, number> {
 }
 
 describe('deduplication IDs', () => {
-  it('all expire after the retention period', () => {
-    // The partitioned node cannot be reached, which keeps the run going.
-    const partitions = [{ fromMs: 0, untilMs: 1000, groups: [[9]] }]
-    const epidemic = new Epidemic({ partitions, dedupRetentionMs: 400, durationMs: 900 })
-    epidemic.advance(300)
-    expect(epidemic.rememberedIds()).toBe(9)
-    epidemic.advance(900)
-    expect(epidemic.rememberedIds()).toBe(0)
-  })
-
   it('outlive every copy in flight, even with a short retention period', () => {
     for (const dedupRetentionMs of [20, 60, 100, 400]) {
       for (const strategy of ['push', 'push-pull', 'rumor', 'tree', 'flood'] as const) {
