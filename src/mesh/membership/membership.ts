@@ -4,7 +4,7 @@ import type { MemberRow, RelayAck } from '../wire/messages.ts'
 import { FlapDamping, Suspicions } from './suspicion.ts'
 import { Healing } from './healing.ts'
 import { IsolationCheck, LocalHealth, StallDetector } from './local-health.ts'
-import { isLive, MAX_MEMBERS, MemberTable, monitoredPeer } from './member-table.ts'
+import { isLive, MemberTable, monitoredPeer } from './member-table.ts'
 import { merge, type MergeOutcome } from './merge.ts'
 import { ProbeCycle, type ProbeCommand, type ProbePlan } from './probe-cycle.ts'
 import { ProbeOrder, sample } from './sample.ts'
@@ -40,7 +40,6 @@ export interface MembershipOptions {
   readonly lifeguard: boolean
   readonly random: RandomStream
   readonly detector?: FailureDetector
-  readonly maxMembers?: number
 }
 
 /**
@@ -69,7 +68,7 @@ export class Membership {
 
   constructor(self: MemberRow, options: MembershipOptions, nowMs: number) {
     const { timing, lifeguard, random } = options
-    this.table = new MemberTable(self, nowMs, options.maxMembers ?? MAX_MEMBERS)
+    this.table = new MemberTable(self, nowMs)
     this.health = new LocalHealth(lifeguard)
     this.roundTrips = new RoundTrips(2 * timing.minProbeTimeoutMs)
     this.detector = options.detector ?? new SwimDetector()
@@ -261,7 +260,7 @@ export class Membership {
     this.table.put(row, nowMs)
     this.#startSuspicion(name, true, nowMs)
     return [
-      { kind: 'changed', outcome: { kind: 'suspected', row, before, short: false } },
+      { kind: 'changed', outcome: { kind: 'suspected', row, short: false } },
       { kind: 'spread', row },
     ]
   }
@@ -278,7 +277,7 @@ export class Membership {
       const row: MemberRow = { ...before, status: 'dead' }
       this.table.put(row, nowMs)
       this.#clearProbeState(row.name)
-      commands.push({ kind: 'changed', outcome: { kind: 'died', row, before } })
+      commands.push({ kind: 'changed', outcome: { kind: 'died', row } })
       if (expired.local) commands.push({ kind: 'spread', row })
     }
   }

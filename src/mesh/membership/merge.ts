@@ -6,7 +6,7 @@ export type MergeOutcome =
   /** If the table was full, `evicted` is the departed member that was removed to make room. */
   | { readonly kind: 'joined'; readonly row: MemberRow; readonly evicted?: MemberRow }
   /** A known member has a new generation. */
-  | { readonly kind: 'restarted'; readonly row: MemberRow; readonly before: MemberRow }
+  | { readonly kind: 'restarted'; readonly row: MemberRow }
   /** The member is still alive but has a new address or incarnation. */
   | { readonly kind: 'updated'; readonly row: MemberRow; readonly before: MemberRow }
   /** The member was `suspect`, `dead` or `left`, and is now alive again. */
@@ -15,16 +15,11 @@ export type MergeOutcome =
    * A member became suspect. `short` is true if another node has already declared the member dead, which shortens the
    * suspicion timeout.
    */
-  | {
-      readonly kind: 'suspected'
-      readonly row: MemberRow
-      readonly before: MemberRow
-      readonly short: boolean
-    }
-  | { readonly kind: 'died'; readonly row: MemberRow; readonly before: MemberRow }
-  | { readonly kind: 'left'; readonly row: MemberRow; readonly before: MemberRow }
+  | { readonly kind: 'suspected'; readonly row: MemberRow; readonly short: boolean }
+  | { readonly kind: 'died'; readonly row: MemberRow }
+  | { readonly kind: 'left'; readonly row: MemberRow }
   /** A departed member's entry was updated. No event is emitted. */
-  | { readonly kind: 'noted'; readonly row: MemberRow; readonly before: MemberRow }
+  | { readonly kind: 'noted'; readonly row: MemberRow }
   /** Another node claims that this node is suspect or dead. This node must refute the claim with `incarnation`. */
   | { readonly kind: 'must-refute'; readonly incarnation: number }
   /** Another process is using this node's name and takes precedence. */
@@ -63,7 +58,7 @@ export function merge(table: MemberTable, claim: MemberRow, nowMs: number): Merg
   if (order === 0 && claim.address <= before.address) return { kind: 'ignored', reason: 'known' }
   if (claim.status === 'dead' && before.status === 'alive') {
     const row = table.put({ ...claim, status: 'suspect' }, nowMs).row
-    return { kind: 'suspected', row, before, short: true }
+    return { kind: 'suspected', row, short: true }
   }
   const row = table.put(claim, nowMs).row
   return classifyChange(row, before)
@@ -72,11 +67,11 @@ export function merge(table: MemberTable, claim: MemberRow, nowMs: number): Merg
 function classifyChange(row: MemberRow, before: MemberRow): MergeOutcome {
   const wasLive = isLive(before.status)
   if (!isLive(row.status)) {
-    if (!wasLive) return { kind: 'noted', row, before }
-    return { kind: row.status === 'left' ? 'left' : 'died', row, before }
+    if (!wasLive) return { kind: 'noted', row }
+    return { kind: row.status === 'left' ? 'left' : 'died', row }
   }
-  if (row.generation > before.generation) return { kind: 'restarted', row, before }
-  if (row.status === 'suspect') return { kind: 'suspected', row, before, short: false }
+  if (row.generation > before.generation) return { kind: 'restarted', row }
+  if (row.status === 'suspect') return { kind: 'suspected', row, short: false }
   return before.status === 'alive' ? { kind: 'updated', row, before } : { kind: 'refuted', row, before }
 }
 

@@ -75,10 +75,6 @@ export class ProbeCycle {
     return Math.min(earliestDeadlineMs(this.#probes.values()), earliestDeadlineMs(this.#relayed.values()))
   }
 
-  get size(): number {
-    return this.#probes.size
-  }
-
   isProbing(target: string): boolean {
     return this.#probes.has(target)
   }

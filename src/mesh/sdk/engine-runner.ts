@@ -101,10 +101,6 @@ export class EngineRunner {
     return this.#host.rejectedInputs
   }
 
-  get isOpen(): boolean {
-    return this.#state === 'running'
-  }
-
   start(): Promise<void> {
     return this.#host.start()
   }

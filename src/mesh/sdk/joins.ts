@@ -33,7 +33,6 @@ type Seed =
 
 interface PendingJoin {
   readonly seeds: Map<string, Seed>
-  readonly keepTrying: boolean
   disarm: () => void
   isSettling: boolean
   resolve(contacted: number): void
@@ -77,7 +76,7 @@ export class Joins {
     const { promise, resolve, reject } = Promise.withResolvers<number>()
     const { timeoutMs = DEFAULT_JOIN_TIMEOUT_MS, keepTrying = false } = options
     const seeds = new Map(others.map((address): [string, Seed] => [address, { kind: 'pending' }]))
-    const open: PendingJoin = { seeds, keepTrying, disarm: () => {}, isSettling: false, resolve, reject }
+    const open: PendingJoin = { seeds, disarm: () => {}, isSettling: false, resolve, reject }
     if (!keepTrying) open.disarm = this.#deps.arm(timeoutMs, () => this.#onTimeout(open))
     this.#open.add(open)
     // Skip malformed addresses, because the engine cannot encode them in a frame.

@@ -169,11 +169,7 @@ export class MeshState {
   setRow(name: string, generation: number, incarnation: number, status: MemberStatus): void {
     if (status === 'alive' || status === 'suspect') {
       this.#sum.set(name, { generation, incarnation, status }, this.#owners.get(name)?.space)
-    } else this.clearRow(name)
-  }
-
-  clearRow(name: string): void {
-    this.#sum.clear(name)
+    } else this.#sum.clear(name)
   }
 
   // --- anti-entropy

@@ -99,11 +99,11 @@ export class EngineHost<Command extends { readonly kind: string }, Event> {
   }
 
   /** Stops the host permanently. Waits up to `deadlineMs` for queued frames to be sent. */
-  stop(deadlineMs = CLOSE_DEADLINE_MS): Promise<void> {
+  stop(): Promise<void> {
     this.#state = 'stopped'
     this.#waiting.length = 0
     this.#cancelTimer()
-    this.#closing ??= this.#options.transport.close(deadlineMs)
+    this.#closing ??= this.#options.transport.close(CLOSE_DEADLINE_MS)
     return this.#closing
   }
 

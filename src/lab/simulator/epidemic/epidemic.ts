@@ -168,10 +168,6 @@ export class Epidemic {
     this.#network.connectivity.heal(a, b)
   }
 
-  isCut(a: number, b: number): boolean {
-    return this.#network.connectivity.isCut(a, b)
-  }
-
   /** Returns up to `limit` neighbors of a node, for drawing the topology. */
   getNeighbors(node: number, limit = Infinity): number[] {
     const length = Math.min(limit, this.#links.degree(node))

@@ -52,7 +52,7 @@ export class Connectivity {
 
   canReach(a: number, b: number): boolean {
     for (const group of this.#groups) if (group[a] !== group[b]) return false
-    return this.#cuts.size === 0 || !this.isCut(a, b)
+    return this.#cuts.size === 0 || !this.#cuts.has(this.#key(a, b))
   }
 
   cut(a: number, b: number): void {
@@ -63,10 +63,6 @@ export class Connectivity {
   heal(a: number, b: number): void {
     this.#cuts.delete(this.#key(a, b))
     this.#update()
-  }
-
-  isCut(a: number, b: number): boolean {
-    return this.#cuts.has(this.#key(a, b))
   }
 
   #assignGroups(partition: Partition | undefined): Int32Array {

@@ -23,7 +23,7 @@ describe('a probe', () => {
     expect(cycle.wake(150)).toEqual([
       { kind: 'missed', target: 'x', withRelays: true, nackedBy: [], missedNacks: 3 },
     ])
-    expect(cycle.size).toBe(0)
+    expect(cycle.isProbing('x')).toBe(false)
   })
 
   it('succeeds on a direct ack, which also measures the round-trip time', () => {

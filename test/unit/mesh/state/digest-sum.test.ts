@@ -71,7 +71,7 @@ describe('the digest hash', () => {
     for (const state of [a, b]) state.setRow('b', 1, 0, 'dead')
     b.set('k', 0, bytes('2'))
     expect(b.hash).toEqual(a.hash)
-    b.clearRow('a')
+    b.setRow('a', 1, 0, 'left')
     expect(b.hash).toEqual({ low: 0, high: 0 })
   })
 })

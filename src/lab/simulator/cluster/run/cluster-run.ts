@@ -75,8 +75,8 @@ export function runCluster(options: ClusterRunOptions, observer: ClusterObserver
 }
 
 /** Runs the same scenario once with each failure detector. */
-export function compareDetectors(options: ClusterRunOptions, observer?: ClusterObserver): ClusterReport[] {
-  return (['swim', 'phi'] as const).map((detector) => runCluster({ ...options, detector }, observer))
+export function compareDetectors(options: ClusterRunOptions): ClusterReport[] {
+  return (['swim', 'phi'] as const).map((detector) => runCluster({ ...options, detector }))
 }
 
 /** One run, in three phases: `form` builds the mesh, `play` injects faults, and `heal` waits for recovery. */

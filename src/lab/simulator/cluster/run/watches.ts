@@ -98,8 +98,6 @@ export class BroadcastWatch {
 }
 
 interface KeyWrite {
-  readonly writer: SimNode
-  readonly key: string
   readonly version: number
   readonly atMs: number
   /**
@@ -124,7 +122,7 @@ export class KeyWatch {
     if (pending.size === 0) return
     const at = qualifiedKey(writer.name, key)
     const open = this.#open.get(at) ?? []
-    this.#open.set(at, [...open, { writer, key, version, atMs: nowMs, pending }])
+    this.#open.set(at, [...open, { version, atMs: nowMs, pending }])
   }
 
   see(node: SimNode, event: MeshEvent, nowMs: number): void {

@@ -158,7 +158,6 @@ describe('an epidemic that runs in steps', () => {
     expect(epidemic.getNeighbors(0).toSorted((a, b) => a - b)).toEqual([1, 3])
     epidemic.cutLink(0, 1)
     epidemic.cutLink(2, 3)
-    expect([epidemic.isCut(1, 0), epidemic.isCut(0, 3)]).toEqual([true, false])
     epidemic.advance(1000)
     expect(reachedBy(epidemic, 0)).toEqual([0, 3])
     epidemic.kill(1)
