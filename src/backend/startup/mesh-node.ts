@@ -212,8 +212,8 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
 const descriptors = new WeakMap<MemberInfo['metadata'], MeshMember['descriptor']>()
 
 function toMeshMember({ name, address, status, isSelf, metadata }: MemberInfo): MeshMember {
-  const descriptor = descriptors.get(metadata) ?? parseServerDescriptor(metadata[DESCRIPTOR_KEY])
-  descriptors.set(metadata, descriptor)
+  if (!descriptors.has(metadata)) descriptors.set(metadata, parseServerDescriptor(metadata[DESCRIPTOR_KEY]))
+  const descriptor = descriptors.get(metadata)
   return { name, address, status, isSelf, ...(descriptor && { descriptor }) }
 }
 

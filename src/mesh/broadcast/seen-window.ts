@@ -53,6 +53,11 @@ export class SeenWindow implements SeenIds {
     return false
   }
 
+  size(nowMs: number): number {
+    this.#expire(nowMs)
+    return this.#ids.size
+  }
+
   #expire(nowMs: number, limit = Infinity): void {
     for (const id of this.#queue.takeDue(nowMs, limit)) this.#ids.delete(id)
   }

@@ -24,6 +24,8 @@ interface Peer {
   /** The most recent heartbeat intervals, oldest first. */
   readonly intervalsMs: number[]
   lastMs: number
+  /** Cached until the next heartbeat, because every tick checks every peer. */
+  estimate?: { readonly meanMs: number; readonly deviationMs: number } | undefined
 }
 
 /**
@@ -46,6 +48,7 @@ export class PhiAccrual implements FailureDetector {
     known.intervalsMs.push(Math.max(0, nowMs - known.lastMs))
     if (known.intervalsMs.length > this.#options.windowSize) known.intervalsMs.shift()
     known.lastMs = nowMs
+    known.estimate = undefined
   }
 
   /** If the peer has never sent a heartbeat, starts tracking it. For all other peers, a missed probe has no effect. */
@@ -57,11 +60,8 @@ export class PhiAccrual implements FailureDetector {
   level(peer: string, nowMs: number): number {
     const known = this.#peers.get(peer)
     if (!known) return 0
-    const { intervalsMs, lastMs } = known
-    const meanMs = intervalsMs.reduce((sum, ms) => sum + ms, 0) / intervalsMs.length
-    const variance = intervalsMs.reduce((sum, ms) => sum + (ms - meanMs) ** 2, 0) / intervalsMs.length
-    const deviationMs = Math.max(this.#options.minDeviationMs, Math.sqrt(variance))
-    return phi(Math.max(0, nowMs - lastMs), meanMs, deviationMs)
+    const { meanMs, deviationMs } = (known.estimate ??= this.#estimate(known.intervalsMs))
+    return phi(Math.max(0, nowMs - known.lastMs), meanMs, deviationMs)
   }
 
   isSuspicious(peer: string, nowMs: number): boolean {
@@ -77,6 +77,12 @@ export class PhiAccrual implements FailureDetector {
 
   forget(peer: string): void {
     this.#peers.delete(peer)
+  }
+
+  #estimate(intervalsMs: readonly number[]) {
+    const meanMs = intervalsMs.reduce((sum, ms) => sum + ms, 0) / intervalsMs.length
+    const variance = intervalsMs.reduce((sum, ms) => sum + (ms - meanMs) ** 2, 0) / intervalsMs.length
+    return { meanMs, deviationMs: Math.max(this.#options.minDeviationMs, Math.sqrt(variance)) }
   }
 
   #watch(peer: string, nowMs: number): void {

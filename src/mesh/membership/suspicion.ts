@@ -25,9 +25,11 @@ interface Suspicion {
  */
 export class Suspicions {
   readonly #suspicions = new Map<string, Suspicion>()
+  /** Every packet reads the earliest deadline, and a partition can leave thousands of suspects. Each change clears it. */
+  #nextMs: number | undefined
 
   get nextMs(): number {
-    return earliestDeadlineMs(this.#suspicions.values())
+    return (this.#nextMs ??= earliestDeadlineMs(this.#suspicions.values()))
   }
 
   has(name: string): boolean {
@@ -53,6 +55,7 @@ export class Suspicions {
     const pingDeadlineMs = (suspicion.firstPingMs ?? nowMs) + pingTimeoutMs
     if (pingDeadlineMs <= nowMs) return false
     suspicion.deadlineMs = pingDeadlineMs
+    this.#nextMs = undefined
     return true
   }
 
@@ -61,6 +64,7 @@ export class Suspicions {
   }
 
   start(name: string, timeouts: SuspicionTimeouts, local: boolean, nowMs: number, short = false): void {
+    this.#nextMs = undefined
     this.#suspicions.set(name, {
       local,
       short,
@@ -80,6 +84,7 @@ export class Suspicions {
     suspicion.confirmers.add(by)
     const deadline = suspicion.startMs + suspicionMs(suspicion.timeouts, suspicion.confirmers.size)
     suspicion.deadlineMs = Math.min(deadline, suspicion.deadlineMs)
+    this.#nextMs = undefined
     return true
   }
 
@@ -98,6 +103,7 @@ export class Suspicions {
   ): { readonly name: string; readonly local: boolean } | undefined {
     for (const [name, suspicion] of this.#suspicions) {
       if (suspicion.deadlineMs > nowMs) continue
+      this.#nextMs = undefined
       const pingDeadlineMs = (suspicion.firstPingMs ?? nowMs) + pingTimeoutMs(name)
       if (pingDeadlineMs <= nowMs) {
         this.#suspicions.delete(name)
@@ -109,10 +115,11 @@ export class Suspicions {
   }
 
   end(name: string): void {
-    this.#suspicions.delete(name)
+    if (this.#suspicions.delete(name)) this.#nextMs = undefined
   }
 
   shift(byMs: number): void {
+    this.#nextMs = undefined
     for (const suspicion of this.#suspicions.values()) {
       suspicion.startMs += byMs
       suspicion.deadlineMs += byMs

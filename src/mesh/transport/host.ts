@@ -98,7 +98,7 @@ export class EngineHost<Command extends { readonly kind: string }, Event> {
     this.#enqueue({ kind: 'wake' })
   }
 
-  /** Stops the host permanently. Waits up to `deadlineMs` for queued frames to be sent. */
+  /** Stops the host permanently. Waits up to `CLOSE_DEADLINE_MS` for queued frames to be sent. */
   stop(): Promise<void> {
     this.#state = 'stopped'
     this.#waiting.length = 0

@@ -22,7 +22,7 @@ describe('an append-only log', () => {
     const log = new AppendOnlyLog<string>()
     log.put(2, 'c')
     log.put(1, 'b')
-    log.put(2, 'c')
+    log.put(2, 'x')
     expect(log.end).toBe(0)
     log.put(0, 'a')
     expect(log.slice(0)).toEqual(['a', 'b', 'c'])

@@ -16,10 +16,10 @@ describe('the window of seen IDs', () => {
   it('remembers IDs for an hour and is empty afterward', () => {
     const window = new SeenWindow(options)
     for (let index = 0; index < 1000; index++) window.testAndAdd(`id-${index}`, index)
-    expect(window.testAndAdd('id-0', HOUR_MS - 1)).toBe(true)
-    expect(window.testAndAdd('id-0', HOUR_MS)).toBe(false)
-    expect(window.testAndAdd('id-1', HOUR_MS)).toBe(true)
-    expect(window.testAndAdd('id-999', HOUR_MS + 999)).toBe(false)
+    expect(window.size(HOUR_MS - 1)).toBe(1000)
+    expect(window.size(HOUR_MS)).toBe(999)
+    expect(window.size(HOUR_MS + 999)).toBe(0)
+    expect(window.testAndAdd('id-0', HOUR_MS + 1000)).toBe(false)
   })
 
   it("measures the hour from an ID's first arrival", () => {

@@ -2,7 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorMessage } from '../../../../base/errors.ts'
-import { isDeeperThan, parseRawJson, tryParseJson } from '../../../../base/exact-json.ts'
+import { parseRawJson } from '../../../../base/exact-json.ts'
 import { LineReader } from '../../protocol/line-reader.ts'
 import {
   type Envelope,
@@ -201,7 +201,22 @@ const MAX_DEPTH = 500
  * body fields.
  */
 export function parseRoutedLine(line: string): ParsedLine {
-  if (isDeeperThan(tryParseJson(line), MAX_DEPTH))
-    return { ok: false, reason: `nested more than ${MAX_DEPTH} levels deep` }
+  if (isTooDeep(line)) return { ok: false, reason: `nested more than ${MAX_DEPTH} levels deep` }
   return parseLine(line, { parse: parseRawJson, validateBody: validateType })
+}
+
+function isTooDeep(line: string): boolean {
+  if (line.length <= MAX_DEPTH) return false
+  let depth = 0
+  let inString = false
+  for (let at = 0; at < line.length; at++) {
+    const character = line[at]
+    if (inString && character === '\\') at += 1
+    else if (character === '"') inString = !inString
+    else if (inString) continue
+    else if (character === '[' || character === '{') depth += 1
+    else if (character === ']' || character === '}') depth -= 1
+    if (depth > MAX_DEPTH) return true
+  }
+  return false
 }

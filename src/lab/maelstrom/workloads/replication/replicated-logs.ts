@@ -92,7 +92,7 @@ export class AppendOnlyLog<T> {
 
   /** Ignores an entry that is a duplicate or is too far ahead. */
   put(index: number, entry: T): void {
-    if (index < this.end || index > this.end + MAX_AHEAD) return
+    if (index < this.end || this.#ahead.has(index) || index > this.end + MAX_AHEAD) return
     this.#ahead.set(index, entry)
     for (let next = this.#ahead.get(this.end); next !== undefined; next = this.#ahead.get(this.end)) {
       this.#ahead.delete(this.end)

@@ -44,6 +44,7 @@ export function watched(
     { ...QUIET, ...options, schedule: { ...NO_FAULTS, ...schedule } },
     { onMessage: (message) => messages.push(message) },
   )
+  if (report.timeline.leftOut > 0) throw new Error('The timeline is incomplete. Shorten the run.')
   return { report, events: report.timeline.events, messages }
 }
 
