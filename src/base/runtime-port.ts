@@ -100,20 +100,21 @@ function sleepersOf(signal: AbortSignal): Set<() => void> {
 const ERROR_RETRY_DELAY_MS = 1_000
 
 /**
- * Runs `work` in a loop until `signal` aborts, waiting `intervalMs(result)` between runs. Runs never overlap.
- * If `work` throws, the error is reported and the loop continues. The promise resolves when the loop has
- * stopped.
+ * Runs `work` in a loop until `signal` aborts. The interval between runs is fixed, or computed from the last result.
+ * Runs never overlap. If `work` throws, the error is reported and the loop continues. The promise resolves when the
+ * loop has stopped.
  */
 export async function every<T>(
   runtime: Runtime,
   signal: AbortSignal,
-  work: () => Promise<T>,
-  intervalMs: (result: T) => number,
+  work: () => T | Promise<T>,
+  intervalMs: number | ((result: T) => number),
 ): Promise<void> {
   while (!signal.aborted) {
     let delayMs = ERROR_RETRY_DELAY_MS
     try {
-      delayMs = intervalMs(await work())
+      const result = await work()
+      delayMs = typeof intervalMs === 'number' ? intervalMs : intervalMs(result)
     } catch (error) {
       runtime.reportError(error)
     }

@@ -94,15 +94,10 @@ export class ConsoleFeeds {
       every(
         runtime,
         this.#stop.signal,
-        async () => this.#tick(),
+        () => this.#tick(),
         () => (this.size > 0 ? TICK_MS : 4 * TICK_MS),
       ),
-      every(
-        runtime,
-        this.#stop.signal,
-        () => this.#refreshViews(),
-        () => VIEWS_INTERVAL_MS,
-      ),
+      every(runtime, this.#stop.signal, () => this.#refreshViews(), VIEWS_INTERVAL_MS),
     ]
   }
 

@@ -42,12 +42,7 @@ export class Failback {
   }
 
   start(stopped: AbortSignal): void {
-    void every(
-      this.#deps.runtime,
-      stopped,
-      () => this.#runRound(),
-      () => PAUSE_MS,
-    )
+    void every(this.#deps.runtime, stopped, () => this.#runRound(), PAUSE_MS)
   }
 
   async #runRound(): Promise<void> {

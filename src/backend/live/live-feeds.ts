@@ -98,18 +98,8 @@ export class LiveFeeds {
   start(): void {
     const { runtime } = this.#deps
     this.#loops = [
-      every(
-        runtime,
-        this.#stop.signal,
-        async () => this.#tick(),
-        () => TICK_MS,
-      ),
-      every(
-        runtime,
-        this.#stop.signal,
-        () => this.players.poll(),
-        () => TICK_MS,
-      ),
+      every(runtime, this.#stop.signal, () => this.#tick(), TICK_MS),
+      every(runtime, this.#stop.signal, () => this.players.poll(), TICK_MS),
     ]
     new Failback(this.#deps, this.#sessions).start(this.#stop.signal)
   }

@@ -28,12 +28,7 @@ export class LocalMatches {
 
   start(): void {
     const { background, runtime } = this.#deps
-    void every(
-      runtime,
-      background.stopped,
-      async () => this.#tick(),
-      () => TICK_MS,
-    )
+    void every(runtime, background.stopped, () => this.#tick(), TICK_MS)
   }
 
   /** Call this when the server has stopped, and whenever something has changed that any match's next action can depend on. */

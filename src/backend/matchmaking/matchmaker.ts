@@ -73,12 +73,7 @@ export class Matchmaker {
   }
 
   start(): void {
-    this.#loop = every(
-      this.#deps.runtime,
-      this.#stop.signal,
-      () => this.#runDueRounds(),
-      () => ROUND_INTERVAL_MS,
-    )
+    this.#loop = every(this.#deps.runtime, this.#stop.signal, () => this.#runDueRounds(), ROUND_INTERVAL_MS)
   }
 
   async stop(): Promise<void> {

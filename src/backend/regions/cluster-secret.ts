@@ -137,12 +137,7 @@ export class ClusterSecret {
   }
 
   start(): void {
-    this.#loop = every(
-      this.#runtime,
-      this.#stop.signal,
-      () => this.#pollSecret(),
-      () => POLL_INTERVAL_MS,
-    )
+    this.#loop = every(this.#runtime, this.#stop.signal, () => this.#pollSecret(), POLL_INTERVAL_MS)
   }
 
   async stop(): Promise<void> {

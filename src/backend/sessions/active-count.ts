@@ -76,12 +76,7 @@ export class ActiveCount {
   }
 
   start(): void {
-    this.#loop = every(
-      this.#deps.runtime,
-      this.#stop.signal,
-      () => this.#runRound(),
-      () => REFRESH_INTERVAL_MS,
-    )
+    this.#loop = every(this.#deps.runtime, this.#stop.signal, () => this.#runRound(), REFRESH_INTERVAL_MS)
   }
 
   async stop(): Promise<void> {

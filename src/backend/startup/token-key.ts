@@ -15,6 +15,6 @@ export function watchTokenKey(values: ClusterValues, key: string, runtime: Runti
     assert(await isStored().catch(() => true), 'the store was erased or replaced; restart this server')
 
   const stop = new AbortController()
-  void every(runtime, stop.signal, check, () => POLL_INTERVAL_MS)
+  void every(runtime, stop.signal, check, POLL_INTERVAL_MS)
   return () => stop.abort()
 }

@@ -70,10 +70,9 @@ export class ScoreRouter implements PlayerListener {
   }
 
   start(interest: ScoreInterest): void {
-    const repeat = (work: () => Promise<void>, intervalMs: number) =>
-      void every(this.#deps.runtime, this.#stop.signal, work, () => intervalMs)
-    repeat(async () => this.#tick(), TICK_MS)
-    repeat(async () => this.#renewOrExpire(interest), SWEEP_INTERVAL_MS)
+    const { runtime } = this.#deps
+    void every(runtime, this.#stop.signal, () => this.#tick(), TICK_MS)
+    void every(runtime, this.#stop.signal, () => this.#renewOrExpire(interest), SWEEP_INTERVAL_MS)
   }
 
   stop(): void {

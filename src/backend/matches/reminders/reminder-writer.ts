@@ -44,12 +44,12 @@ export class ReminderWriter {
 
   start(): void {
     const { runtime } = this.#deps
-    const cleanUp = async () => {
+    const cleanUp = () => {
       for (const [matchId, dueAtMs] of this.#storedDueAtMs)
         if (dueAtMs <= runtime.wallNowMs()) this.#storedDueAtMs.delete(matchId)
       this.#logDropped()
     }
-    void every(runtime, this.#stop.signal, cleanUp, () => CLEANUP_INTERVAL_MS)
+    void every(runtime, this.#stop.signal, cleanUp, CLEANUP_INTERVAL_MS)
   }
 
   /** Writes as many of the queued reminders as time allows. */

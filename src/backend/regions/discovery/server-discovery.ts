@@ -209,12 +209,10 @@ export class ServerDiscovery {
     const { runtime } = this.#deps
     this.#participant = participant
     this.#discoveryDeadlineMs = runtime.monotonicNowMs() + DISCOVERY_TIMEOUT_MS
-    const repeat = (work: () => Promise<void>, intervalMs: number) =>
-      every(runtime, this.#stop.signal, work, () => intervalMs)
     this.#loops = [
-      repeat(() => this.#syncRegistry(participant), REGISTRY_INTERVAL_MS),
-      repeat(() => this.#saveRegionRows(), REGISTRY_INTERVAL_MS),
-      repeat(async () => this.#advertiseDescriptor(), ADVERTISE_INTERVAL_MS),
+      every(runtime, this.#stop.signal, () => this.#syncRegistry(participant), REGISTRY_INTERVAL_MS),
+      every(runtime, this.#stop.signal, () => this.#saveRegionRows(), REGISTRY_INTERVAL_MS),
+      every(runtime, this.#stop.signal, () => this.#advertiseDescriptor(), ADVERTISE_INTERVAL_MS),
     ]
   }
 

@@ -108,10 +108,9 @@ export class ServerHealth {
   }
 
   start(peers: Peers, outageMonitor: Outages): void {
-    const repeat = (work: () => Promise<void>) =>
-      void every(this.#runtime, this.#stop.signal, work, () => TICK_MS)
+    const repeat = (work: () => unknown) => void every(this.#runtime, this.#stop.signal, work, TICK_MS)
     this.#idleAtTickMs = this.#idleMs()
-    repeat(async () => this.#watchEventLoop(outageMonitor))
+    repeat(() => this.#watchEventLoop(outageMonitor))
     repeat(async () => {
       await this.#checkStore(peers, outageMonitor)
       this.#logChange()

@@ -55,12 +55,7 @@ export class LocalCommitGuard {
     this.#record(nodes)
     const recheck = async () => {
       await runtime.sleep(RECHECK_INTERVAL_MS, signal)
-      await every(
-        runtime,
-        signal,
-        () => this.#check(),
-        () => RECHECK_INTERVAL_MS,
-      )
+      await every(runtime, signal, () => this.#check(), RECHECK_INTERVAL_MS)
     }
     void recheck()
   }

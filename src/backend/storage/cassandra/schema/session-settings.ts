@@ -70,12 +70,7 @@ export class SettingsWatcher {
 
   async run(signal: AbortSignal): Promise<void> {
     await this.#runtime.sleep(SETTINGS_CHECK_MS, signal)
-    await every(
-      this.#runtime,
-      signal,
-      () => this.check(),
-      () => SETTINGS_CHECK_MS,
-    )
+    await every(this.#runtime, signal, () => this.check(), SETTINGS_CHECK_MS)
   }
 
   throwIfChanged(): void {
