@@ -57,12 +57,12 @@ export interface LiveFeedsDeps
 
 /** Opens and closes the clients' WebSockets, and routes their messages. */
 export class LiveFeeds {
-  /** Notify this listener of local changes to players, and of those that other servers send. */
+  /** Notify `sessions` and `players` of local changes, and of those that other servers send. */
+  readonly sessions: FollowedSessions
   readonly players: PlayerSubscriptions
   readonly #deps: LiveFeedsDeps
   readonly #feeds = new Set<Feed>()
   readonly #playerSockets = new PlayerSockets()
-  readonly #sessions: FollowedSessions
   readonly #scores: ScoreSaver
   readonly #access: FeedAccess
   readonly #clientLabels: ClientLabels
@@ -71,7 +71,7 @@ export class LiveFeeds {
 
   constructor(deps: LiveFeedsDeps) {
     this.#deps = deps
-    this.#sessions = new FollowedSessions(deps)
+    this.sessions = new FollowedSessions(deps)
     this.#scores = new ScoreSaver(deps, this.#stop.signal)
     this.#access = new FeedAccess(deps, (feed, session) => this.#followSession(feed, session))
     this.#clientLabels = new ClientLabels(deps.version)
@@ -101,7 +101,7 @@ export class LiveFeeds {
       every(runtime, this.#stop.signal, () => this.#tick(), TICK_MS),
       every(runtime, this.#stop.signal, () => this.players.poll(), TICK_MS),
     ]
-    new Failback(this.#deps, this.#sessions).start(this.#stop.signal)
+    new Failback(this.#deps, this.sessions).start(this.#stop.signal)
   }
 
   /** Disconnects clients in small batches, so that their reconnects do not overload the other servers. */
@@ -165,15 +165,6 @@ export class LiveFeeds {
     }
   }
 
-  sessionChanged(sessionId: string, version: number): void {
-    this.#sessions.changed(sessionId, version)
-  }
-
-  /** Notifies the session's feeds of a change that this server made. */
-  sessionUpdated(session: Session): void {
-    this.#sessions.update(session)
-  }
-
   #followSession(feed: Feed, session: Session): void {
     // Reject the new socket. Evicting an old one would let a guest disconnect an opponent at the same address.
     if (!this.#deps.guestLimiter.tryAddSocket(feed.caller, this.#deps.maxFeeds))
@@ -182,7 +173,7 @@ export class LiveFeeds {
     this.#deps.guestLimiter.removePendingSocket(feed.socket)
 
     const oldest = actsForAnyUser(feed.caller) ? undefined : this.#playerSockets.add(session.userId, feed)
-    this.#sessions.add(feed, session)
+    this.sessions.add(feed, session)
     this.#followTicket(feed, session.userId)
     if (oldest)
       this.#evictFeed(
@@ -226,7 +217,7 @@ export class LiveFeeds {
     if (this.#feeds.delete(feed) && feed.admittedAs) this.#deps.guestLimiter.removeSocket(feed.admittedAs)
     this.#playerSockets.remove(feed)
     this.players.remove(feed)
-    this.#sessions.remove(feed)
+    this.sessions.remove(feed)
     feed.unfollowTicket?.()
     feed.unfollowTicket = undefined
     feed.player?.watchMatches({ ids: [], list: false })
@@ -282,7 +273,7 @@ export class LiveFeeds {
       case 'watch':
         return this.#watchPlayers(feed, message.players)
       default:
-        return this.#scores.receive(feed, this.#sessions.activeSession(feed), message)
+        return this.#scores.receive(feed, this.sessions.activeSession(feed), message)
     }
   }
 
@@ -344,7 +335,7 @@ export class LiveFeeds {
         this.#scores.notifyIfBusy(feed, nowMs)
       })
     }
-    this.#sessions.tick(nowMs)
+    this.sessions.tick(nowMs)
     this.players.tick(nowMs)
   }
 }

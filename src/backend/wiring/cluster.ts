@@ -41,15 +41,21 @@ export function composeCluster(deps: LimitedDeps, events: ServerEvents) {
 
   const scoreRouter = new ScoreRouter({
     discovery,
-    onScore: events.playerChanged,
+    onScore: (id, state) => events.emit('playerChanged', id, state),
     metrics,
     reportDiscard,
     runtime,
   })
   events.on('playerRemoved', (id, timestamp) => scoreRouter.playerRemoved(id, timestamp))
   const playerPublisher: PlayerListener = {
-    playerChanged: (id, state) => scoreRouter.playerChanged(id, state),
-    playerRemoved: (id, timestamp) => publisher.playerRemoved(id, timestamp),
+    playerChanged(id, state) {
+      events.emit('playerChanged', id, state)
+      scoreRouter.playerChanged(id, state)
+    },
+    playerRemoved(id, timestamp) {
+      events.emit('playerRemoved', id, timestamp)
+      publisher.playerRemoved(id, timestamp)
+    },
   }
 
   return {

@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events'
 import type { AppDeps } from '../app.ts'
 import { PlayerService } from '../players/player-service.ts'
 import { composeApi } from './api.ts'
@@ -5,7 +6,7 @@ import { composeAuth } from './auth.ts'
 import { composeCluster } from './cluster.ts'
 import { composeConsole } from './console.ts'
 import type { ComposeDeps } from './deps.ts'
-import { ServerEvents } from './events.ts'
+import type { ServerEvents } from './events.ts'
 import { limitStores } from './limited-stores.ts'
 import { composeLiveFeeds } from './live.ts'
 import { composeMatchmaking } from './matchmaking.ts'
@@ -28,12 +29,12 @@ export interface ComposedServer {
 export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const deps = limitStores(unlimitedDeps)
   const { config, storeLimit, health, reportDiscard, runtime, log } = deps
-  const events = new ServerEvents()
+  const events: ServerEvents = new EventEmitter()
   const auth = composeAuth(deps)
   const cluster = composeCluster(deps, events)
   const sessions = composeSessions(deps, events, cluster)
   const role = composeRole(deps, cluster, sessions)
-  const players = new PlayerService(deps.players, runtime, [events, cluster.playerPublisher], reportDiscard)
+  const players = new PlayerService(deps.players, runtime, [cluster.playerPublisher], reportDiscard)
   const findRegion = sessions.service.findRegion.bind(sessions.service)
   const matchmaking = composeMatchmaking(
     {

@@ -43,13 +43,9 @@ export function composeLiveFeeds(
     log,
   })
   events.on('localSessionChange', (type, session) => {
-    if (type !== 'started') feeds.sessionUpdated(session)
+    if (type !== 'started') feeds.sessions.update(session)
   })
-  events.on('sessionChanged', (...change) => feeds.sessionChanged(...change))
   events.on('playerChanged', (id, state) => feeds.players.playerChanged(id, state))
   events.on('playerRemoved', (id, timestamp) => feeds.players.playerRemoved(id, timestamp))
-  events.on('ticketChanged', (userId, position) => matchmaking.followedTickets?.changed(userId, position))
-  events.on('matchChanged', (...change) => matchmaking.matches.watchers.changed(...change))
-  events.on('writeDelayed', (notice) => matchmaking.matches.writeArbiter.receive(notice))
   return feeds
 }

@@ -1,4 +1,4 @@
-import { dispatchChanges } from '../live/change-events.ts'
+import { type ChangeListener, dispatchChanges } from '../live/change-events.ts'
 import type { MessageTopic } from '../regions/discovery/mesh-port.ts'
 import type { MeshParticipant } from '../regions/discovery/server-discovery.ts'
 import { describeServer } from './describe-server.ts'
@@ -19,6 +19,14 @@ export function meshParticipant(
     // The acknowledgment is the response.
     ping: () => {},
   }
+  const changes: ChangeListener = {
+    sessionChanged: (...change) => feeds.sessions.changed(...change),
+    ticketChanged: (...change) => matchmaking.followedTickets?.changed(...change),
+    matchChanged: (...change) => matchmaking.matches.watchers.changed(...change),
+    writeDelayed: (notice) => matchmaking.matches.writeArbiter.receive(notice),
+    sessionsRelocated: (...change) => events.emit('sessionsRelocated', ...change),
+    playerRemoved: (...change) => events.emit('playerRemoved', ...change),
+  }
   return {
     openMesh: role.openMesh,
     describe: (origin) => ({
@@ -35,7 +43,7 @@ export function meshParticipant(
     peerMonitor: matchmaking.followedTickets && matchmaking.matches.peerMonitor,
     onPeerChange: matchmaking.compareQueues,
     handlers: {
-      onBroadcast: (json) => dispatchChanges(json, events, reportDiscard),
+      onBroadcast: (json) => dispatchChanges(json, changes, reportDiscard),
       onMessage: (topic, json) => receivers[topic](json),
       onQueuesQuery: matchmaking.queueReport,
       onStoreQuery: () => cluster.discovery.isReliable,

@@ -27,7 +27,7 @@ export function composeSessions(
   const sessionEvents = notifyOfChanges(deps.metrics, (type, session) => {
     events.emit('localSessionChange', type, session)
     if (type === 'relocated' && session.lastRelocation)
-      events.sessionsRelocated(session.lastRelocation.from, session.lastRelocation.to, 1)
+      events.emit('sessionsRelocated', session.lastRelocation.from, session.lastRelocation.to, 1)
     deps.emitSessionEvent?.(type, session)
   })
   store.setPolicy({

@@ -86,7 +86,7 @@ describe('a live feed with limits', () => {
     client.unsentBytes = 100_000
     for (const [index, region] of ['us', 'eu', 'us'].entries()) {
       await relocate(region)
-      feeds.sessionChanged(sessionId, index + 2)
+      feeds.sessions.changed(sessionId, index + 2)
       await advance(1_000)
     }
     expect(client.messages).toEqual([])

@@ -63,7 +63,7 @@ describe('a bug that affects one socket', () => {
     const [broken, healthy] = [await connect(), await connect()]
     broken.send = bug
     await relocate('us')
-    feeds.sessionChanged(sessionId, 2)
+    feeds.sessions.changed(sessionId, 2)
     await advance(0)
     expect(broken.closed).toMatchObject({ code: 1011 })
     expect(healthy.take('session').at(-1)).toMatchObject({ region: 'us' })
