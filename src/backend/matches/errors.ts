@@ -1,32 +1,6 @@
 import { OperatingError } from '../../base/errors.ts'
+import type { ProblemCode } from '../../platform/http/problems.ts'
 import type { Match } from './match.ts'
-
-export type MatchErrorCode =
-  | 'invalid_request'
-  | 'unauthorized'
-  | 'forbidden'
-  | 'ticket_not_found'
-  | 'match_not_found'
-  | 'ticket_open'
-  | 'ticket_number_used'
-  | 'already_matched'
-  | 'too_many_matches'
-  | 'version_conflict'
-  | 'version_too_old'
-  | 'match_ended'
-  | 'superseded'
-  | 'rate_limited'
-  | 'cooldown'
-  | 'match_not_running'
-  | 'match_not_started'
-  | 'match_not_ended'
-  | 'lobby_not_found'
-  | 'lobby_full'
-  | 'lobby_closed'
-  | 'settings_changed'
-  | 'not_enough_players'
-  | 'illegal_move'
-  | 'rules_failed'
 
 /** The current match. It is included in the error, so that the caller can recover without another request. */
 interface Current {
@@ -37,10 +11,10 @@ interface Current {
 
 /** A request violated a matchmaking rule. The error message is sent to the client. */
 export class MatchRejectedError extends OperatingError {
-  readonly code: MatchErrorCode
+  readonly code: ProblemCode
   readonly current: Current
 
-  constructor(code: MatchErrorCode, message: string, current: Current = {}) {
+  constructor(code: ProblemCode, message: string, current: Current = {}) {
     super(message)
     this.code = code
     this.current = current

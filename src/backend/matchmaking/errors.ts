@@ -1,11 +1,12 @@
-import { type MatchErrorCode, MatchRejectedError } from '../matches/errors.ts'
+import type { ProblemCode } from '../../platform/http/problems.ts'
+import { MatchRejectedError } from '../matches/errors.ts'
 import type { TicketState } from './ticket.ts'
 
 /** Includes the player's current ticket, so that the caller can recover without another request. */
 export class TicketRejectedError extends MatchRejectedError {
   readonly ticket: TicketState | undefined
 
-  constructor(code: MatchErrorCode, message: string, ticket: TicketState | undefined) {
+  constructor(code: ProblemCode, message: string, ticket: TicketState | undefined) {
     super(code, message)
     this.ticket = ticket
   }

@@ -1,26 +1,15 @@
 import { errorMessage } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger-port.ts'
-import { type Deadline, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
+import { type Deadline, withDeadline, within } from '../../base/runtime-port.ts'
 import type { Readiness } from '../api/ports.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import { HEALTH_PROBLEMS } from '../regions/health/health-problems.ts'
-import type { ServerHealth } from '../regions/health/server-health.ts'
-import type { SessionStore } from '../sessions/ports.ts'
+import type { LimitedDeps } from './limited-stores.ts'
 
 /**
  * If the caller cancels a readiness probe within this time, the failure is not logged, because the store had too little
  * time to respond. Kubernetes probes wait at least one second.
  */
 const MIN_CHECK_DURATION_MS = 500
-
-interface ReadinessDeps {
-  readonly config: { readonly role: 'main' | 'regional' }
-  readonly store: Pick<SessionStore, 'check'>
-  readonly health: Pick<ServerHealth, 'problem'>
-  readonly isStopping: () => boolean
-  readonly runtime: Runtime
-  readonly log: Logger
-}
 
 /**
  * A server is ready if it is healthy, its store can take writes, it renews its lease, and it is not shutting down. A main server must
@@ -30,7 +19,7 @@ interface ReadinessDeps {
  * The public response omits store errors, because they can contain hostnames. The errors are logged once per outage.
  */
 export function readiness(
-  { config, store, health, isStopping, runtime, log }: ReadinessDeps,
+  { config, store, health, isStopping, runtime, log }: LimitedDeps,
   discovery: Pick<ServerDiscovery, 'isDiscovering' | 'canRenewLease'>,
 ): Readiness {
   let lastFailure: string | undefined

@@ -22,11 +22,6 @@ export interface MatchUpdate {
   readonly versions: readonly TicketChange[]
 }
 
-export interface MatchMessage {
-  readonly rows: readonly Match[]
-  readonly versions: readonly TicketChange[]
-}
-
 /** Versions are always sent, so that a row can be left out if it does not fit, or rejected if it is invalid. */
 export function encodeMatchMessage(updates: readonly MatchUpdate[]): {
   json: string
@@ -51,7 +46,7 @@ export function encodeMatchMessage(updates: readonly MatchUpdate[]): {
   return { json: `{"rows":[${rows.join(',')}],"versions":${JSON.stringify(versions)}}`, omitted }
 }
 
-export function parseMatchMessage(json: string, reportDiscard: ReportDiscard): MatchMessage {
+export function parseMatchMessage(json: string, reportDiscard: ReportDiscard) {
   const message = readValue(messageSchema, tryParseJson(json), 'match_message', reportDiscard)
   return {
     rows: readEntries(rowSchema, message?.rows ?? [], 'match_message', reportDiscard),
