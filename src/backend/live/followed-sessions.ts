@@ -1,6 +1,6 @@
 import { errorMessage, OverloadedError } from '../../base/errors.ts'
 import { between } from '../../base/rng.ts'
-import { runGuarded, type Deadline, withDeadline } from '../../base/runtime-port.ts'
+import { runGuarded, withDeadline } from '../../base/runtime-port.ts'
 import { exitSession } from '../sessions/decide.ts'
 import type { KnownRegions, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
@@ -66,16 +66,12 @@ export class FollowedSessions {
 
   /** Returns the active sessions that are outside their home region, grouped by that region. */
   displacedByHome(): Map<string, Session[]> {
-    const displaced = new Map<string, Session[]>()
-    for (const { session } of this.#sessionsById.values()) {
-      const { status, region, homeRegion = region } = session
-      if (status !== 'active' || homeRegion === region) continue
-
-      const group = displaced.get(homeRegion)
-      if (group) group.push(session)
-      else displaced.set(homeRegion, [session])
-    }
-    return displaced
+    const homeOf = ({ homeRegion, region }: Session) => homeRegion ?? region
+    const displaced = this.#sessionsById
+      .values()
+      .map(({ session }) => session)
+      .filter((session) => session.status === 'active' && homeOf(session) !== session.region)
+    return Map.groupBy(displaced, homeOf)
   }
 
   add(feed: Feed, session: Session): void {
@@ -199,7 +195,7 @@ export class FollowedSessions {
     else if (nextPollAtMs <= nowMs) followedSession.nextPollAtMs = nowMs + intervalMs
     const jitteredAtMs = (ms: number) => nowMs + between(runtime.random('session-polls'), ms / 2, ms)
     const leadMs = keepAliveLeadMs(ttlMs)
-    const result = await this.#withTimeout((deadline) =>
+    const result = await withDeadline(runtime, CALL_TIMEOUT_MS, (deadline) =>
       store.keepAlive(session.sessionId, runtime.wallNowMs(), deadline, undefined, session, leadMs),
     ).catch((error: unknown) => {
       // A shed keep-alive never reached the store, so it is still due.
@@ -219,10 +215,6 @@ export class FollowedSessions {
     if (session.status !== 'active') return session
     const exited = exitSession(session, this.#deps.runtime.wallNowMs())
     return { ...exited, version: Math.max(exited.version, newestVersion) }
-  }
-
-  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
-    return withDeadline(this.#deps.runtime, CALL_TIMEOUT_MS, work)
   }
 }
 

@@ -81,14 +81,10 @@ export class PlayerSubscriptions implements PlayerListener, ScoreInterest {
           feed,
           bestPlayers.map(({ id, state }) => [id, state]),
         )
-      } else
-        this.#watchedPlayers.sendSnapshot(
-          feed,
-          await this.#withContext((context) => this.#deps.players.read(players, context)),
-        )
+      } else this.#watchedPlayers.sendSnapshot(feed, await this.#readPlayers(players))
     } catch (error) {
       // The next poll will read these players again.
-      this.#logStoreFailure('failed to read watched players', error)
+      this.#logStoreFailure(error)
     }
   }
 
@@ -137,7 +133,7 @@ export class PlayerSubscriptions implements PlayerListener, ScoreInterest {
       this.#pollCursor += batch.length
       await this.#refreshPlayers(batch)
     } catch (error) {
-      this.#logStoreFailure('failed to read watched players', error)
+      this.#logStoreFailure(error)
     }
   }
 
@@ -187,15 +183,17 @@ export class PlayerSubscriptions implements PlayerListener, ScoreInterest {
   }
 
   #refreshPlayers(ids: readonly string[]): Promise<void> {
-    return this.#watchedPlayers.refresh(ids, () =>
-      this.#withContext((context) => this.#deps.players.read(ids, context)),
-    )
+    return this.#watchedPlayers.refresh(ids, () => this.#readPlayers(ids))
+  }
+
+  #readPlayers(ids: readonly string[]): ReturnType<PlayerService['read']> {
+    return this.#withContext((context) => this.#deps.players.read(ids, context))
   }
 
   /** Logs a store failure. Unexpected errors are rethrown, because retrying would hide the bug. */
-  #logStoreFailure(message: string, error: unknown): void {
+  #logStoreFailure(error: unknown): void {
     if (problemCode(error) === 'internal') throw error
-    this.#deps.log.debug(message, { error: errorMessage(error) })
+    this.#deps.log.debug('failed to read watched players', { error: errorMessage(error) })
   }
 
   #withContext<T>(work: (context: RequestContext) => Promise<T>): Promise<T> {

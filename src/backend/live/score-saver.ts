@@ -1,6 +1,6 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import { between } from '../../base/rng.ts'
+import { backoffMs } from '../../base/rng.ts'
 import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { isReadOnly } from '../../platform/http/callers.ts'
 import { problemCode } from '../../platform/http/problems.ts'
@@ -85,13 +85,13 @@ export class ScoreSaver {
   async #saveAll(feed: Feed, session: Session): Promise<void> {
     const { runtime, log } = this.#deps
     feed.savingSinceMs = runtime.monotonicNowMs()
-    let retryMs = FIRST_RETRY_MS
+    let failures = 0
     while (feed.score) {
       const message: ScoreMessage = feed.score
       try {
         await this.#save(feed, session, message)
         feed.savingSinceMs = runtime.monotonicNowMs()
-        retryMs = FIRST_RETRY_MS
+        failures = 0
         if (feed.score === message) feed.score = undefined
       } catch (error) {
         // Retrying after an unexpected error would hide the bug.
@@ -99,8 +99,8 @@ export class ScoreSaver {
         log.debug('failed to save a score', { error: errorMessage(error) })
         // The client will resend the score after it reconnects.
         if (!feed.isOpen || this.#stopped.aborted) break
-        await runtime.sleep(between(runtime.random('scores'), retryMs / 2, retryMs), this.#stopped)
-        retryMs = Math.min(MAX_RETRY_MS, 2 * retryMs)
+        const delayMs = backoffMs(runtime.random('scores'), ++failures, FIRST_RETRY_MS, MAX_RETRY_MS)
+        await runtime.sleep(delayMs, this.#stopped)
       }
     }
     feed.savingSinceMs = undefined

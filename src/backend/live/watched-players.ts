@@ -6,12 +6,11 @@ import { playerJson } from '../schemas/player.ts'
 import type { Feed } from './feed.ts'
 import { Throttle } from '../../base/throttle.ts'
 import { playersMessages } from './protocol.ts'
+import { ExpiringMap } from './scores/expiring-map.ts'
 
 /** Changes within this interval are sent as one batch. */
 const BATCH_INTERVAL_MS = 50
 const MAX_TRACKED_PLAYERS = 50_000
-/** The oldest entries are evicted in bulk, because finding a map's first entry gets slower with each deletion. */
-const EVICTED_PLAYERS = 5_000
 /** An update is remembered for longer than an older one can be in flight. */
 const REMEMBER_MS = 60_000
 
@@ -30,15 +29,13 @@ export class WatchedPlayers implements PlayerListener {
   readonly #watchers = new Map<string, Set<Feed>>()
   readonly #watchingAll = new Set<Feed>()
   readonly #idsByFeed = new Map<Feed, readonly string[]>()
-  /** Ordered from least to most recently updated. */
-  readonly #newestByPlayer = new Map<string, NewestState & { readonly recordedAtMs: number }>()
+  readonly #newestByPlayer: ExpiringMap<NewestState>
   readonly #pendingUpdates = new Map<string, string | undefined>()
   readonly #snapshotJsonByPlayer = new Map<string, string>()
-  readonly #runtime: Runtime
   readonly #throttle: Throttle
 
   constructor(runtime: Runtime) {
-    this.#runtime = runtime
+    this.#newestByPlayer = new ExpiringMap(runtime, REMEMBER_MS, MAX_TRACKED_PLAYERS)
     this.#throttle = new Throttle(runtime, BATCH_INTERVAL_MS, () => this.#sendBatch())
   }
 
@@ -100,7 +97,7 @@ export class WatchedPlayers implements PlayerListener {
   acceptState(id: string, state: PlayerState): boolean {
     if (this.#isOutdated(id, state)) return false
     if (this.#newestByPlayer.get(id)?.timestamp !== state.timestamp)
-      this.#record(id, { timestamp: state.timestamp })
+      this.#newestByPlayer.set(id, { timestamp: state.timestamp })
     return true
   }
 
@@ -113,7 +110,7 @@ export class WatchedPlayers implements PlayerListener {
     const json = playerJson(id, state)
     const hash = fnv1a(json)
     if (hash === broadcastHash && timestamp === state.timestamp) return
-    this.#record(id, { timestamp: state.timestamp, broadcastHash: hash })
+    this.#newestByPlayer.set(id, { timestamp: state.timestamp, broadcastHash: hash })
     this.#queueUpdate(id, json)
   }
 
@@ -122,7 +119,7 @@ export class WatchedPlayers implements PlayerListener {
     if (newest && newest.timestamp > timestamp) return
     // Record the removal even if there are no watchers. A new watcher may be loading a snapshot that predates
     // the removal.
-    this.#record(id, { timestamp, isRemoved: true })
+    this.#newestByPlayer.set(id, { timestamp, isRemoved: true })
     if (!newest?.isRemoved && (this.isAllWatched || this.#watchers.has(id))) this.#queueUpdate(id, undefined)
   }
 
@@ -145,13 +142,7 @@ export class WatchedPlayers implements PlayerListener {
 
   /** Forgets the old updates of players that are not watched, so that departed players use no memory. */
   forgetUnwatched(isWatched: (id: string) => boolean): void {
-    if (this.isAllWatched) return
-
-    const nowMs = this.#runtime.monotonicNowMs()
-    for (const [id, { recordedAtMs }] of this.#newestByPlayer) {
-      if (nowMs - recordedAtMs < REMEMBER_MS) return
-      if (!isWatched(id)) this.#newestByPlayer.delete(id)
-    }
+    if (!this.isAllWatched) this.#newestByPlayer.sweep(isWatched)
   }
 
   /** Reuses the string of an equal snapshot. Otherwise, each feed's backlog would hold its own copy of the metadata. */
@@ -176,14 +167,6 @@ export class WatchedPlayers implements PlayerListener {
     this.#pendingUpdates.delete(id)
     this.#pendingUpdates.set(id, json)
     this.#throttle.schedule()
-  }
-
-  #record(id: string, newest: NewestState): void {
-    this.#newestByPlayer.delete(id)
-    this.#newestByPlayer.set(id, { ...newest, recordedAtMs: this.#runtime.monotonicNowMs() })
-    if (this.#newestByPlayer.size <= MAX_TRACKED_PLAYERS) return
-    for (const oldest of this.#newestByPlayer.keys().take(EVICTED_PLAYERS))
-      this.#newestByPlayer.delete(oldest)
   }
 
   #sendBatch(): void {

@@ -38,11 +38,12 @@ export class ExpiringMap<V> {
     this.#entries.delete(key)
   }
 
-  sweep(): void {
+  /** Removes the expired entries, except those that are still needed. */
+  sweep(isNeeded?: (key: string) => boolean): void {
     const nowMs = this.#runtime.monotonicNowMs()
     for (const [key, { expiresAtMs }] of this.#entries) {
       if (expiresAtMs > nowMs) return
-      this.#entries.delete(key)
+      if (!isNeeded?.(key)) this.#entries.delete(key)
     }
   }
 }
