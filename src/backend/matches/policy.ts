@@ -7,6 +7,10 @@ export interface MatchPolicy {
   readonly lobbyMs: number
   /** How long the matcher can look for players of similar skill, before a ticket joins its pool's waiting lobby. */
   readonly waitingLobbyAfterMs: number
+  /** When a seat counts toward the limit on how often a player is matched. With `join`, a visit to a lobby counts too. */
+  readonly seatCountsAt: 'start' | 'join'
+  /** Each change of a rematch offer is broadcast once per player, which grows quadratically. Beyond this total, players rely on their polls. */
+  readonly maxRematchBroadcasts: number
   /** If set, a match expires this long after a player's last event, instead of after its queue's maximum duration. */
   readonly maxIdleMs?: number
   /** The shortest time between the polls that cover a lost message. */
@@ -27,6 +31,8 @@ export interface MatchPolicy {
 export const LIVE_POLICY: MatchPolicy = {
   lobbyMs: 30 * 60_000,
   waitingLobbyAfterMs: Infinity,
+  seatCountsAt: 'start',
+  maxRematchBroadcasts: 400,
   minPollMs: 2_000,
   minTimerDelayMs: 200,
   timerFailure: { maxMs: 15 * 60_000, maxRetryMs: 40_000 },
@@ -39,6 +45,9 @@ export const LIVE_POLICY: MatchPolicy = {
 export const ASYNC_POLICY: MatchPolicy = {
   lobbyMs: 14 * 24 * 3_600_000,
   waitingLobbyAfterMs: 3_000,
+  seatCountsAt: 'join',
+  // Every write already reaches the match's watchers.
+  maxRematchBroadcasts: 0,
   maxIdleMs: MAX_IDLE_MS,
   minPollMs: 30_000,
   minTimerDelayMs: 10_000,

@@ -1,5 +1,6 @@
-import { type LobbyMatch, type Member, rejectionReason } from '../matches/match.ts'
-import { isListed, updateMember } from '../matches/roster.ts'
+import { hasStarted, type LobbyMatch, type Member, rejectionReason, startTimeMs } from '../matches/match.ts'
+import { policyOf } from '../matches/policy.ts'
+import { updateMember } from '../matches/roster.ts'
 import { CooldownError } from './errors.ts'
 import { recordSeat } from './match-list.ts'
 import { claimedMember, type PlayerHistory, type Ticket, type TicketState } from './ticket.ts'
@@ -14,21 +15,22 @@ const PENALTY_MEMORY_MS = 3_600_000
 
 /**
  * Adds the match that claimed the player's ticket. A void match counts only if it rejected the player, or if the player
- * canceled it during allocation. A lobby counts only if the player created it, started it or has it in their list.
- * A waiting lobby always counts. Each seat counts at the time when it was taken.
+ * canceled it during allocation. A live lobby counts only if the player created it, started it or played in it.
  */
 export function addMatch({ ticket, match }: TicketState): PlayerHistory | undefined {
   const { history, isFromBackend } = ticket
   const member = claimedMember(ticket, match)
   if (!match || !member) return history
   const { departure, joinedAtMs } = member
-  const isSeated = isListed(match, member.userId) || match.lobby?.isPublic
+  const countsAtJoin = policyOf(match).seatCountsAt === 'join'
+  const isSeated = countsAtJoin ? match.status !== 'void' : hasStarted(match) && !departure?.isFromLobby
   const isRejected = rejectionReason(match, member.userId) !== undefined
   const isCounted = isSeated || isRejected || departure?.isEarly || ticket.code !== undefined
   if (!isCounted && member.refilledAtMs === undefined) return history
+  const matchedAtMs = countsAtJoin ? joinedAtMs : Math.max(startTimeMs(match) ?? 0, joinedAtMs)
   const charged = {
     ...history,
-    refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, joinedAtMs),
+    refilledAtMs: member.refilledAtMs ?? countMatch(history?.refilledAtMs ?? 0, matchedAtMs),
     penalty: departure?.isEarly && !isFromBackend ? nextPenalty(history, departure.atMs) : history?.penalty,
   }
   return recordSeat(charged, match, member.userId)

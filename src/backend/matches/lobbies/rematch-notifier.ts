@@ -3,13 +3,12 @@ import type { Deadline } from '../../../base/runtime-port.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import type { LocalMatches } from '../local-matches.ts'
 import { hasStarted, type Match } from '../match.ts'
+import { policyOf } from '../policy.ts'
 import { currentMembers, findMember } from '../roster.ts'
 import type { MatchRouter } from '../routing/match-router.ts'
 import { offerOf, recordOffer } from './rematch.ts'
 
 const MAX_LOBBIES = 50_000
-/** Each change is broadcast once per player, which grows quadratically. Beyond this total, players rely on their polls. */
-const MAX_BROADCASTS_PER_REMATCH = 400
 
 export interface RematchNotifierDeps {
   readonly localMatches: LocalMatches
@@ -66,5 +65,5 @@ export class RematchNotifier {
 function hasBroadcastsLeft(match: Match): boolean {
   if (match.status !== 'ended') return false
   const changeCount = (match.rematchOffer?.revision ?? 0) + 1
-  return changeCount * currentMembers(match).length <= MAX_BROADCASTS_PER_REMATCH
+  return changeCount * currentMembers(match).length <= policyOf(match).maxRematchBroadcasts
 }

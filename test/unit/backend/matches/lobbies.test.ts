@@ -174,6 +174,20 @@ describe('the host', () => {
   })
 })
 
+it('[MATCH-96] a seat in a live lobby counts against the limit from the start, however long the player waited', async () => {
+  const { put, matchOf, advance } = createCluster()
+  await advance(0)
+  const { matchId = '', code } = (await put('ann', undefined, { lobby: 'new' })).ticket
+  await put('bob', undefined, { lobby: code })
+  await advance(20_000)
+  await matchOf(matchId).start('ann')
+  for (const userId of ['ann', 'bob']) await matchOf(matchId).leave(userId)
+
+  const create = () => put('bob', undefined, { lobby: 'new' })
+  for (let count = 0; count < 4; count++) await matchOf((await create()).ticket.matchId ?? '').leave('bob')
+  await expect(create()).rejects.toMatchObject({ code: 'cooldown' })
+})
+
 it('[LOBBY-5] creating a lobby counts against the limit, so that one player cannot fill the store', async () => {
   const { lobby } = createCluster()
   for (let count = 0; count < 5; count++) await (await lobby('ann')).leave('ann')

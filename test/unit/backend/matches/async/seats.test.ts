@@ -135,6 +135,17 @@ describe('a seat in an asynchronous match', () => {
     await put('ann', { lobby: 'new' })
     await expect(put('ann', { lobby: 'new' })).rejects.toMatchObject({ code: 'cooldown' })
   })
+
+  it('[MATCH-938] counts toward the cooldown even if the player only visits a private lobby', async () => {
+    const { put, lobby } = await asyncCluster({ teams: 3 })
+    const { code, leave } = await lobby('ann')
+    for (let count = 0; count < 5; count++) {
+      await put('eve', { lobby: code })
+      await leave('eve')
+    }
+
+    await expect(put('eve', { lobby: code })).rejects.toMatchObject({ code: 'cooldown' })
+  })
 })
 
 describe('a player’s list', () => {

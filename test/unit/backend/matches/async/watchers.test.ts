@@ -1,4 +1,5 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
+import { MatchRouter } from '../../../../../src/backend/matches/routing/match-router.ts'
 import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
 import { asyncCluster, forMatches, TURN_MS, unavailable } from './fixture.ts'
 
@@ -43,14 +44,17 @@ describe('an open asynchronous match', () => {
     ])
   })
 
-  it('[LIVE-949] reports its end, and then a rematch offer', async () => {
+  it('[LIVE-949] reports its end, and then a rematch offer, which needs no broadcast of its own', async () => {
     const { match, matchId, watch, put } = await watchedMatch()
     const bob = await watch('bob', [matchId])
     await match.move('ann', { result: 'won' })
     expect((await bob.take()).at(-1)).toMatchObject({ match: { result: 'won' } })
 
+    const broadcast = jest.spyOn(MatchRouter.prototype, 'broadcast')
     await put('ann', { lobby: 'rematch', rematchOf: matchId })
     expect(await bob.take()).toMatchObject([{ match: { match_id: matchId, rematch_accepted: ['ann'] } }])
+    expect(broadcast.mock.calls.map(([, { userId }]) => userId)).not.toContain('bob')
+    broadcast.mockRestore()
   })
 
   it('[LIVE-949] is not sent to a socket that only has its ticket', async () => {
