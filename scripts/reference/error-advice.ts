@@ -117,7 +117,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Play the match in `ticket.match`, or leave it with `POST /game/matches/{match_id}/leave`.',
   ],
   too_many_matches: [
-    'The player has reached the [limit](limits.md#asynchronous-matches) on open asynchronous matches and lobbies, or on the public ones in which they have not moved yet.',
+    'The player has reached the [limit](limits.md#asynchronous-matches) on open asynchronous matches and lobbies, or on the public ones of this queue in which they have not moved yet.',
     "Finish or leave one, or make a first move, as `detail` says. If a client's `open` throws this code, `close` another match first.",
   ],
   version_conflict: [

@@ -338,7 +338,7 @@ const SUBJECTS: readonly Subject[] = [
         problem('too_many_matches'),
       ],
       [
-        'Public matches and lobbies in which one player has not moved yet',
+        'Public matches and lobbies of one queue in which one player has not moved yet',
         count(asyncMatch.MAX_UNPLAYED_SEATS),
         `${problem('too_many_matches')}, except for tickets from your backend`,
       ],
@@ -348,9 +348,9 @@ const SUBJECTS: readonly Subject[] = [
         `${problem('cooldown')}, except for tickets from your backend`,
       ],
       [
-        'Wait for another player in such a seat',
+        'Wait for the first turn in such a seat',
         time(asyncMatch.MAX_WAIT_FOR_OTHERS_MS),
-        'Leaving is then free.',
+        'Leaving is then free until that turn comes.',
       ],
       ['A lobby or a rematch offer', time(ASYNC_POLICY.lobbyMs), 'It expires.'],
       [

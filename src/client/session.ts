@@ -273,7 +273,7 @@ export class GameSession<Game extends GameTypes = GameTypes> {
    * `ticket_timed_out`, `ticket_canceled`, `ticket_rejected` or `session_ended`, or with the signal's reason.
    *
    * In an asynchronous queue, the method resolves within seconds, with a lobby if nobody else is waiting. It rejects
-   * with `too_many_matches` if the player has 50 open matches, or 3 public ones in which they have not moved.
+   * with `too_many_matches` if the player has 50 open matches, or 3 public ones without a move in this queue.
    *
    * @param queue The name of a queue in the server's queue file.
    * @example

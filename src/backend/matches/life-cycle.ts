@@ -38,6 +38,7 @@ const STATUS_FIELDS: Record<Exclude<KeyOfAny<Match>, keyof MatchFields>, true> =
   wait: true,
   mode: true,
   rulesSecret: true,
+  rulesDigest: true,
   presenceEventCount: true,
   rejectedJoinCount: true,
   excludedUserHashes: true,

@@ -117,6 +117,8 @@ export interface RulesMatch extends RunningFields {
   readonly hosting: undefined
   /** The key for the rules' random numbers. It is never exposed. */
   readonly rulesSecret: string
+  /** In an asynchronous match with opponents, the digest of the rules that started it. */
+  readonly rulesDigest?: string | undefined
   /** How many of the state's versions come from `away` and `back` events. */
   readonly presenceEventCount?: number
   /** How many groups from the queue the rules have rejected since they last accepted one. */
@@ -269,7 +271,11 @@ export interface Member {
   readonly forgottenVersion?: number
   /** In a public asynchronous match, whether the member has made a move that counts as playing. If it is absent, any move counts. */
   readonly hasPlayed?: boolean
-  readonly hold?: SeatHold | undefined
+  /** True if a timer ended the member's turn before they had played. */
+  readonly hasMissedTurn?: true
+  readonly hold?: SeatHold
+  /** When the player last became a suspect for a failed start, in this waiting lobby or an earlier one. */
+  readonly failedStartAtMs?: number | undefined
 }
 
 /** Keeps a public asynchronous seat counting after it has ended. See `async/public-seats.ts`. */

@@ -1,6 +1,6 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { recordFailedStart } from '../matches/async/public-seats.ts'
+import { isSuspect, recordFailedStart } from '../matches/async/public-seats.ts'
 import { MatchRejectedError, RulesRejectedError, RulesThrottledError } from '../matches/errors.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
 import { createCode, lobbyMatchId } from '../matches/lobbies/codes.ts'
@@ -22,6 +22,7 @@ import {
   currentMembers,
   findMember,
   freeSeats,
+  isCurrentMember,
   leaveMatch,
   voidPendingClaims,
 } from '../matches/roster.ts'
@@ -51,7 +52,7 @@ export interface LobbyServiceDeps {
   readonly ticketRows: TicketRows
   readonly starter: Pick<MatchStarter, 'activate'>
   readonly gameServers: Pick<GameServers, 'allocate' | 'regionsFor'>
-  readonly rules: Pick<RulesEngine, 'join' | 'digestOf'>
+  readonly rules: Pick<RulesEngine, 'join'>
   readonly tokenKey: string
   readonly runtime: Runtime
 }
@@ -207,21 +208,20 @@ export class LobbyService {
     member: Member,
     error: MatchRejectedError,
   ): Promise<TicketState> {
-    const { ticketRows, rules } = this.#deps
     const nowMs = member.joinedAtMs
     const seated = addMember(match, member)
-    const rejected = match.lobby?.isPublic ? rejectedUserIds(seated, error) : [member.userId]
+    const rejected = match.lobby?.isPublic ? rejectedUserIds(seated, member, error) : [member.userId]
     const isJoinRejected = rejected.includes(member.userId)
     const isCauseUnknown = rejected.length === 0
 
     let remaining = isJoinRejected ? voidPendingClaims(match) : seated
-    if (isCauseUnknown) remaining = recordFailedStart(seated, rules.digestOf(match), nowMs)
+    if (isCauseUnknown) remaining = recordFailedStart(seated, nowMs)
     for (const { userId } of currentMembers(match))
       if (isCauseUnknown || rejected.includes(userId)) remaining = leaveMatch(remaining, userId, nowMs, true)
 
     const written = await attempt.writeMatch(match, closeIfEmpty(remaining, nowMs))
     if (!isJoinRejected) return ticketState(ticket, written)
-    return ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
+    return this.#deps.ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
   }
 
   /** Nobody else may be online, so an asynchronous lobby starts when its last seat is filled. Throws if the rules reject that. */
@@ -234,7 +234,7 @@ export class LobbyService {
     if (!isFull) return lobby
 
     const members = lobby.members.map((member): Member =>
-      member.departure ? member : { ...member, isReady: true, hold: undefined },
+      member.departure ? member : { ...member, isReady: true },
     )
     return this.#startAsync({ ...lobby, members }, queue)
   }
@@ -310,9 +310,14 @@ export class LobbyService {
   }
 }
 
-/** Returns the players who are known to have made the start fail. */
-function rejectedUserIds(lobby: Match, error: MatchRejectedError): string[] {
-  const userIds = currentMembers(lobby).map(({ userId }) => userId)
-  if (userIds.length === 1) return userIds
-  return error instanceof RulesRejectedError ? userIds.filter((id) => error.userIds.includes(id)) : []
+/** Returns the players whom the rules name, or else the suspects. A newcomer who is a suspect costs nobody else a seat. */
+function rejectedUserIds(lobby: Match, newcomer: Member, error: MatchRejectedError): string[] {
+  const members = currentMembers(lobby)
+  const named =
+    error instanceof RulesRejectedError ? error.userIds.filter((id) => isCurrentMember(lobby, id)) : []
+  if (named.length > 0) return named
+
+  const suspects = members.filter((member) => isSuspect(member, newcomer.joinedAtMs))
+  if (members.length === 1 || suspects.includes(newcomer)) return [newcomer.userId]
+  return suspects.map(({ userId }) => userId)
 }

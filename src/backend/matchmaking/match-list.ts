@@ -1,7 +1,7 @@
 // A player's matches. The ticket has their IDs, so adding one is atomic with the next ticket, and needs no index.
 import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { MAX_OPEN_SEATS, MAX_UNPLAYED_SEATS, QUIT_SEAT_MS } from '../matches/async/async-match.ts'
-import { hasUnplayedSeat, seatHolds } from '../matches/async/public-seats.ts'
+import { hasAsyncOpponents, hasUnplayedSeat, seatHolds } from '../matches/async/public-seats.ts'
 import { ifUnsupported, MatchRejectedError } from '../matches/errors.ts'
 import type { LocalMatches } from '../matches/local-matches.ts'
 import { isActive, isRunningWithRules, type Match, type SeatHold } from '../matches/match.ts'
@@ -55,7 +55,8 @@ export async function readMatches(
   const isUsable = (row: Match) => {
     if (!isActive(row)) return true
     if (!openIds.includes(row.matchId)) return findMember(row, userId)?.departure !== undefined
-    return hasOpenSeat(row, userId) && runtime.wallNowMs() < row.expiresAtMs
+    const isClosedToJoins = row.status === 'running' && hasAsyncOpponents(row)
+    return (hasOpenSeat(row, userId) || isClosedToJoins) && runtime.wallNowMs() < row.expiresAtMs
   }
   const read = async (matchId: string, own: Deadline) => {
     const row = await localMatches.open(matchId).read('local', own)
@@ -98,7 +99,8 @@ function sortMatches({ clock }: MatchListDeps, userId: string, matches: readonly
 }
 
 /** Records a seat that the player's next ticket leaves behind. */
-export function recordSeat(history: PlayerHistory, match: Match, userId: string): PlayerHistory {
+export function recordSeat(previous: PlayerHistory, match: Match, userId: string): PlayerHistory {
+  const history = withFailedStarts(previous, [match], userId)
   const hasHold = seatHolds(match, userId).length > 0
   if (!hasHold && !isListed(match, userId)) return history
   if (!hasHold && !hasOpenSeat(match, userId)) return withEnded(history, [match.matchId])
@@ -121,39 +123,42 @@ export function makeRoomForSeat(
     )
 
   // A backend's tickets ignore holds, and could otherwise grow the list without a bound.
-  const held = endedMatches(userId, matches)
-    .filter((match) => activeHolds(match, userId, nowMs).length > 0)
-    .slice(0, MAX_ENDED_MATCHES)
+  const allHeld = endedMatches(userId, matches).filter(
+    (match) => activeHolds(match, userId, nowMs).length > 0,
+  )
+  const heldByQueue = Map.groupBy(allHeld, ({ queue }) => queue)
+  const held = [...heldByQueue.values()].flatMap((group) => group.slice(0, MAX_UNPLAYED_SEATS))
   openMatchIds.push(...held.map(({ matchId }) => matchId))
 
   const listed = matches.filter((match) => isListed(match, userId) && !held.includes(match))
   const endedIds = endedMatches(userId, listed).map(({ matchId }) => matchId)
-  return withEnded({ ...history, openMatchIds }, endedIds)
+  return withEnded({ ...withFailedStarts(history, matches, userId), openMatchIds }, endedIds)
 }
 
-/** Throws unless the player can take another public seat. */
+/** Throws unless the player can take another public seat in the queue. */
 export function checkUnplayedSeats(
   matches: readonly Match[],
   userId: string,
   queue: Queue,
   nowMs: number,
 ): void {
-  const limit = `A player can have ${MAX_UNPLAYED_SEATS} public seats in which they have not moved yet.`
-  const freeCount = MAX_UNPLAYED_SEATS - matches.filter((match) => hasUnplayedSeat(match, userId)).length
+  const inQueue = matches.filter((match) => match.queue === queue.name)
+  const limit = `In each queue, a player can have ${MAX_UNPLAYED_SEATS} public seats in which they have not moved yet.`
+  const freeCount = MAX_UNPLAYED_SEATS - inQueue.filter((match) => hasUnplayedSeat(match, userId)).length
   if (freeCount <= 0)
     throw new MatchRejectedError(
       'too_many_matches',
-      `${limit} Move in one, or leave one after waiting for an hour for another player.`,
+      `${limit} Move in one, or leave one in which the player has waited for an hour for their first turn.`,
     )
 
-  const blocking = matches
+  const blocking = inQueue
     .flatMap((match) => activeHolds(match, userId, nowMs))
     .filter(({ rulesDigest }) => rulesDigest === queue.rules?.digest)
     .sort((a, b) => b.untilMs - a.untilMs)[freeCount - 1]
   if (blocking)
     throw new CooldownError(
       Math.ceil((blocking.untilMs - nowMs) / 1_000),
-      `${limit} A seat that the player gave up or lost in a failed start still counts.`,
+      `${limit} A seat that the player gave up still counts until a day after it was taken.`,
     )
 }
 
@@ -162,6 +167,11 @@ function activeHolds(match: Match, userId: string, nowMs: number): SeatHold[] {
   return seatHolds(match, userId).filter(
     ({ untilMs }) => untilMs > nowMs && untilMs < nowMs + 2 * QUIT_SEAT_MS,
   )
+}
+
+function withFailedStarts(history: PlayerHistory, matches: readonly Match[], userId: string): PlayerHistory {
+  const failedStartAtMs = Math.max(...matches.map((match) => findMember(match, userId)?.failedStartAtMs ?? 0))
+  return failedStartAtMs > (history.failedStartAtMs ?? 0) ? { ...history, failedStartAtMs } : history
 }
 
 function withEnded(history: PlayerHistory, matchIds: readonly string[]): PlayerHistory {

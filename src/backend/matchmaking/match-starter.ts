@@ -1,5 +1,6 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
+import { hasAsyncOpponents } from '../matches/async/public-seats.ts'
 import type { BackgroundWork } from '../matches/background-work.ts'
 import { MatchRejectedError, RulesRejectedError } from '../matches/errors.ts'
 import type { FailedStarts } from '../matches/failed-starts.ts'
@@ -121,7 +122,8 @@ export class MatchStarter {
     if (!queue.rules) return startWithSharedState(match, queue, nowMs)
 
     const started = startWithRules(match, queue, createSecret(), nowMs)
-    let next = rules.apply(started, { type: 'start' }, nowMs)
+    const rulesDigest = hasAsyncOpponents(match) ? queue.rules.digest : undefined
+    let next = rules.apply({ ...started, rulesDigest }, { type: 'start' }, nowMs)
     // A lobby can start while members are away.
     for (const userId of awayUserIds(next)) next = rules.notifyPresence(next, userId, nowMs)
     return next

@@ -189,7 +189,7 @@ export class TicketService {
     request: TicketRequest,
   ): Promise<ListedMatches> {
     const unplayed = open.matches
-      .filter((match) => hasUnplayedSeat(match, userId))
+      .filter((match) => match.queue === request.queue && hasUnplayedSeat(match, userId))
       .slice(0, MAX_UNPLAYED_SEATS)
     const reread = async (match: Match) => {
       const mustBeCurrent = unplayed.includes(match) || this.#deps.lobbies.isTarget(match, request)

@@ -63,6 +63,8 @@ export interface PlayerHistory {
   readonly openMatchIds?: readonly string[]
   /** Most recent first. */
   readonly endedMatchIds?: readonly string[]
+  /** The latest `failedStartAtMs` of the player's seats. */
+  readonly failedStartAtMs?: number
   /** When the player can again be matched several times in a row. */
   readonly refilledAtMs: number
   readonly penalty?: { readonly atMs: number; readonly ms: number } | undefined
@@ -166,6 +168,7 @@ export function toMember(offer: Offer, ticketVersion: number, team: number, nowM
     ticketNumber: number,
     queuedAtMs: createdAtMs,
     joinedAtMs: nowMs,
+    failedStartAtMs: offer.history?.failedStartAtMs,
     server,
   }
 }

@@ -7,12 +7,14 @@ const DAY_MS = 24 * 3_600_000
 
 /** A player can have this many open seats, including those in lobbies. */
 export const MAX_OPEN_SEATS = 50
-/** Of those, this many can be public seats in which the player has not played yet. */
+/** Of those, this many per queue can be public seats in which the player has not played yet. */
 export const MAX_UNPLAYED_SEATS = 3
 /** If the player quits such a seat, it still counts until this long after it was taken. */
 export const QUIT_SEAT_MS = DAY_MS
 /** The longest time for which other players can tie up such a seat. */
 export const MAX_WAIT_FOR_OTHERS_MS = 3_600_000
+/** For this long after a waiting lobby's start has failed, its members are the suspects if another start fails. */
+export const FAILED_START_MS = DAY_MS
 /** A match expires this long after a player's last event. */
 export const MAX_IDLE_MS = 30 * DAY_MS
 export const MAX_DURATION_MS = 365 * DAY_MS

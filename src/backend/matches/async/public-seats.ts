@@ -1,16 +1,16 @@
-// A player can have three public seats in which they have not moved yet. If they are the first to quit such a match, the seat
-// counts for a day, unless they had waited an hour for another player, or the queue's rules have changed since.
+// In each queue, a player can have three public seats in which they have not moved yet. If they are the first to quit such a
+// match, the seat counts for a day, unless their first turn had not come after an hour, or the rules have changed since the start.
 import {
-  isActive,
   isPrivate,
   isRunningWithRules,
   type Match,
+  type Member,
   type RulesMatch,
   type SeatHold,
   startTimeMs,
 } from '../match.ts'
 import { currentMembers, departedUserIds, findMember, hasOpenSeat, updateMember } from '../roster.ts'
-import { MAX_WAIT_FOR_OTHERS_MS, QUIT_SEAT_MS } from './async-match.ts'
+import { FAILED_START_MS, MAX_WAIT_FOR_OTHERS_MS, QUIT_SEAT_MS } from './async-match.ts'
 
 /** Returns true for the matches and queues in which an idle player keeps someone else waiting. */
 export function hasAsyncOpponents({
@@ -31,9 +31,7 @@ export function hasUnplayedSeat(match: Match, userId: string): boolean {
 
 /** Returns the holds on the player's ended seats, including expired holds. A player can have had several seats in one lobby. */
 export function seatHolds(match: Match, userId: string): SeatHold[] {
-  return match.members
-    .filter((member) => member.userId === userId && (member.departure || !isActive(match)))
-    .flatMap(({ hold }) => hold ?? [])
+  return match.members.filter((member) => member.userId === userId).flatMap(({ hold }) => hold ?? [])
 }
 
 /** Call this with the match before and after a player's move, departure or timeout. */
@@ -47,10 +45,25 @@ export function recordQuit(
   const member = findMember(after, userId)
   if (!member || !hasUnplayedSeat(before, userId) || hasOpenSeat(after, userId)) return after
 
-  const isFirstToQuit = currentMembers(before).length > 1 && departedUserIds(before).length === 0
-  const waitedMs = before.turn?.includes(userId) ? 0 : nowMs - (startTimeMs(before) ?? member.joinedAtMs)
-  if (!isFirstToQuit || waitedMs >= MAX_WAIT_FOR_OTHERS_MS) return after
+  const hasOtherRules = isRunningWithRules(before) && before.rulesDigest !== rulesDigest
+  if (hasOtherRules || isExcused(before, member, nowMs)) return after
   return updateMember(after, member, { hold: { untilMs: member.joinedAtMs + QUIT_SEAT_MS, rulesDigest } })
+}
+
+/** A timer that ends a player's seat or turn means that their time ran out. */
+export function recordTimer(
+  before: Match,
+  after: Match,
+  rulesDigest: string | undefined,
+  nowMs: number,
+): Match {
+  let next = after
+  for (const userId of before.turn ?? []) {
+    next = recordQuit(before, next, userId, rulesDigest, nowMs)
+    const member = hasUnplayedSeat(next, userId) && findMember(next, userId)
+    if (member && !next.turn?.includes(userId)) next = updateMember(next, member, { hasMissedTurn: true })
+  }
+  return next
 }
 
 /** Records a move. `before` is the match without the move, and `after` is the match that the rules returned. */
@@ -67,21 +80,35 @@ export function recordMove(
     return updateMember(after, member, { hasPlayed: countsAsPlaying(before, after, userId) })
 
   // Only the rules can tell a resignation from the last move of a game in which everyone moves once.
-  const isLastToMove = currentMembers(before).every(
-    (one) => one.userId === userId || !hasUnplayedSeat(before, one.userId),
-  )
-  return isLastToMove ? after : recordQuit(before, after, userId, rulesDigest, nowMs)
+  return isLastToMove(before, userId) ? after : recordQuit(before, after, userId, rulesDigest, nowMs)
 }
 
-/**
- * Any member's ticket can have made a waiting lobby's start fail, and could do so in a loop. Their seats therefore keep
- * counting, but only for as long as they would against an idle opponent. A member who waited alone cost nobody a seat.
- */
-export function recordFailedStart(lobby: Match, rulesDigest: string | undefined, nowMs: number): Match {
-  const hold = { untilMs: nowMs + MAX_WAIT_FOR_OTHERS_MS, rulesDigest }
-  const members = currentMembers(lobby)
-  const held = members.length > 2 ? members : members.slice(1)
-  return held.reduce((next, member) => updateMember(next, member, { hold }), lobby)
+/** Any member's ticket can have made a waiting lobby's start fail, so all of them become suspects. */
+export function recordFailedStart(lobby: Match, nowMs: number): Match {
+  return currentMembers(lobby).reduce(
+    (next, member) => updateMember(next, member, { failedStartAtMs: nowMs }),
+    lobby,
+  )
+}
+
+export function isSuspect({ failedStartAtMs = -Infinity }: Member, nowMs: number): boolean {
+  return Math.abs(nowMs - failedStartAtMs) < FAILED_START_MS
+}
+
+function isExcused(match: Match, { userId, joinedAtMs, hasMissedTurn }: Member, nowMs: number): boolean {
+  if (currentMembers(match).length === 1 || departedUserIds(match).length > 0) return true
+
+  // The others keep their seats in a lobby, but repeated visits would fill its roster, and it would expire.
+  const visits = match.members.filter((one) => one.userId === userId && !one.departure?.isRemoved)
+  if (match.status === 'lobby' && visits.length === 1) return true
+
+  const hasTurn = match.turn?.length ? match.turn.includes(userId) : isLastToMove(match, userId)
+  // If time in the lobby counted, a player could wait there, and walk out on each stranger who arrives.
+  return !hasTurn && !hasMissedTurn && nowMs - (startTimeMs(match) ?? joinedAtMs) >= MAX_WAIT_FOR_OTHERS_MS
+}
+
+function isLastToMove(match: Match, userId: string): boolean {
+  return currentMembers(match).every((one) => one.userId === userId || !hasUnplayedSeat(match, one.userId))
 }
 
 /**

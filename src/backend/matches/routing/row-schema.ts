@@ -45,6 +45,8 @@ const member = z.object({
   moveIds: z.array(openTuple([z.string(), z.int()])).optional(),
   forgottenVersion: z.int().optional(),
   hasPlayed: z.boolean().optional(),
+  hasMissedTurn: z.literal(true).optional(),
+  failedStartAtMs: time.optional(),
   hold: z.object({ untilMs: time, rulesDigest: z.string().optional() }).optional(),
 } satisfies Shape<Member>)
 
@@ -123,6 +125,7 @@ const match = z.discriminatedUnion('status', [
     running.extend({ mode: z.literal('shared_state') }),
     running.extend({
       mode: z.literal('rules'),
+      rulesDigest: z.string().optional(),
       rulesSecret: z.string(),
       presenceEventCount: z.int().optional(),
       excludedUserHashes: z.array(z.int()).optional(),

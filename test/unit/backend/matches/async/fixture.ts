@@ -90,9 +90,13 @@ export function seated(match: Match | undefined): string[] {
   return match ? currentMembers(match).map(({ userId }) => userId) : []
 }
 
-/** A cluster with the asynchronous queue `daily` and the live queue `duel`. */
-export async function asyncCluster(queue: Partial<Queue> = {}, metrics?: Record<string, MatchmakingMetrics>) {
-  const cluster = createCluster([dailyQueue(queue), {}], metrics)
+/** A cluster with the asynchronous queue `daily` and a second queue, which is the live `duel` by default. */
+export async function asyncCluster(
+  queue: Partial<Queue> = {},
+  metrics?: Record<string, MatchmakingMetrics>,
+  secondQueue: Partial<Queue> = {},
+) {
+  const cluster = createCluster([dailyQueue(queue), secondQueue], metrics)
   const { memory, faults, runtime, context, advance, freeze } = cluster
   await advance(0)
 

@@ -185,6 +185,27 @@ const SIMULTANEOUS = {
   }),
 }
 
+const NO_TURNS = { rules: directRules({ reduce: () => ({ state: 0 }), view: () => 0 }) }
+
+/** In these rules, the first player's move gives the second a minute, after which the turn goes back. */
+const PASSING = {
+  rules: directRules({
+    reduce(_state, event, { players, nowMs }) {
+      const userIds = players.map(({ userId }) => userId)
+      if (event.type === 'move') return { state: 0, turn: userIds.slice(1), timerAtMs: nowMs + MINUTE_MS }
+      return { state: 0, turn: userIds.slice(0, 1) }
+    },
+    view: () => 0,
+  }),
+}
+
+async function leaveHoursAfterBobMoved({ game, skip }: Cluster): Promise<void> {
+  const match = await game('bob', 'ann')
+  await match.move('bob')
+  await skip(2 * HOUR_MS)
+  await match.leave('ann')
+}
+
 describe('a public seat in which the player has not moved', () => {
   it('[MATCH-1100] counts in a waiting lobby, on the player’s turn and before it, until the player moves', async () => {
     const { game, put } = await publicCluster()
@@ -213,9 +234,7 @@ describe('a public seat in which the player has not moved', () => {
   })
 
   it('[MATCH-1100] stops counting after any move if the rules report no turns', async () => {
-    const { game, countFreeSeats } = await publicCluster({
-      rules: directRules({ reduce: () => ({ state: 0 }), view: () => 0 }),
-    })
+    const { game, countFreeSeats } = await publicCluster(NO_TURNS)
     await (await game('ann', 'bob')).move('ann')
 
     expect(await countFreeSeats()).toBe(3)
@@ -246,6 +265,18 @@ describe('a public seat in which the player has not moved', () => {
     expect(await put('ann', { queue: 'duel', isAsync: undefined })).toMatchObject({ status: 'waiting' })
     await cancel('ann')
     expect(await putAsBackend('ann', {})).toMatchObject({ status: 'waiting' })
+  })
+
+  it.each(['open', 'given up'])('[MATCH-1100] does not count in another queue if it is %s', async (how) => {
+    const { playAlone, put, matchOf } = await asyncCluster({}, undefined, dailyQueue({ name: 'weekly' }))
+    for (const stranger of ['bob', 'cid', 'dan']) {
+      await playAlone(stranger)
+      const { matchId = '' } = (await playAlone('ann')).ticket
+      if (how === 'given up') await matchOf(matchId).leave('ann')
+    }
+
+    expect(await playAlone('ann', { queue: 'weekly' })).toMatchObject({ status: 'matched' })
+    await expect(put('ann')).rejects.toMatchObject(how === 'open' ? TOO_MANY : HELD)
   })
 
   it('[MATCH-1100] does not count in a game for one player', async () => {
@@ -287,7 +318,28 @@ describe('giving up such a seat', () => {
         await match.leave('ann')
       },
     ],
-    ['leaving a lobby while others wait', TRIO, async ({ game }) => (await game('bob', 'ann')).leave('ann')],
+    [
+      'leaving the same lobby twice while others wait',
+      TRIO,
+      async ({ game, playAlone }) => {
+        const { pool, leave } = await game('bob', 'ann')
+        await leave('ann')
+        await playAlone('ann', { pool })
+        await leave('ann')
+      },
+    ],
+    ['leaving an opponent who has moved, if the rules report no turns', NO_TURNS, leaveHoursAfterBobMoved],
+    ['leaving after a timer has passed the turn on', PASSING, leaveHoursAfterBobMoved],
+    [
+      'leaving a new match after an hour in its lobby',
+      NO_TURNS,
+      async ({ game, skip, playAlone }) => {
+        const { pool, leave } = await game('ann')
+        await skip(HOUR_MS)
+        await playAlone('bob', { pool })
+        await leave('ann')
+      },
+    ],
     [
       'leaving before the opponent has had an hour',
       {},
@@ -370,10 +422,10 @@ describe('giving up such a seat', () => {
     expect(await countFreeSeats()).toBe(1)
   })
 
-  it('[MATCH-1101] counts each visit to the same lobby, so that one player cannot fill its roster', async () => {
+  it('[MATCH-1101] counts each return to the same lobby, so that one player cannot fill its roster', async () => {
     const { game, playAlone, put } = await publicCluster(TRIO)
     const { pool, leave } = await game('bob')
-    for (let count = 0; count < 3; count++) {
+    for (let count = 0; count < 4; count++) {
       await playAlone('ann', { pool })
       await leave('ann')
     }
@@ -389,13 +441,38 @@ describe('giving up such a seat', () => {
     expect(await countFreeSeats()).toBe(2)
   })
 
+  it('[MATCH-939] costs the list one read while the match goes on', async () => {
+    const { game, history, recordStatements } = await publicCluster(TRIO)
+    await (await game('bob', 'cid', 'ann')).leave('ann')
+    const statements = recordStatements()
+
+    expect(await history('ann')).toMatchObject([{ status: 'running' }])
+    expect(statements.filter((one) => one === 'read matches')).toHaveLength(1)
+  })
+
   const HONEST: Scenario[] = [
     ['leaves a lobby in which nobody else waits', {}, async ({ game }) => (await game('ann')).leave('ann')],
     [
-      'leaves a lobby that has not filled for an hour',
+      'leaves a lobby that another has joined',
       TRIO,
+      async ({ game }) => (await game('ann', 'bob')).leave('ann'),
+    ],
+    [
+      'leaves an idle opponent after an hour, if the rules report no turns',
+      NO_TURNS,
       async ({ game, skip }) => {
+        const match = await game('bob', 'ann')
+        await skip(HOUR_MS)
+        await match.leave('ann')
+      },
+    ],
+    [
+      'returns to a lobby, and leaves after it has not filled for an hour',
+      TRIO,
+      async ({ game, skip, playAlone }) => {
         const lobby = await game('ann', 'bob')
+        await lobby.leave('ann')
+        await playAlone('ann', { pool: lobby.pool })
         await skip(HOUR_MS)
         await lobby.leave('ann')
       },
@@ -517,7 +594,7 @@ describe('a player who has had the turn for an hour without moving', () => {
     expect(await countFreeSeats()).toBe(3)
   })
 
-  it('[MATCH-1100] meets only three strangers per hour, even if each of them leaves', async () => {
+  it('[MATCH-1100] keeps only three strangers waiting at a time', async () => {
     const { playAlone, matchOf, skip } = await asyncCluster()
     for (let hour = 0; hour < 2; hour++) {
       const met = []
@@ -587,60 +664,89 @@ describe('after a bad deployment', () => {
     },
   )
 
-  it('[MATCH-1106] a player whose matches failed to start has every seat', async () => {
+  it('[MATCH-1106] a player can leave a match that the broken rules started', async () => {
+    const { game, countFreeSeats, rules } = await breakableCluster('move')
+    rules.digest = 'broken'
+    const match = await game('ann', 'bob')
+    rules.digest = 'working'
+    await match.leave('ann')
+    expect(await countFreeSeats()).toBe(3)
+  })
+
+  it('[MATCH-1106] a player still pays for quitting a match that the current rules started', async () => {
+    const { game, countFreeSeats } = await breakableCluster('move')
+    await (await game('ann', 'bob')).leave('ann')
+
+    expect(await countFreeSeats()).toBe(2)
+  })
+
+  it('[LOBBY-945] a player whose matches failed to start has every seat, even before the rollback', async () => {
     const { game, countFreeSeats, rules } = await breakableCluster('start')
     rules.digest = 'broken'
     for (let count = 0; count < 3; count++) await game('bob', 'ann', 'cid')
 
-    rules.digest = 'working'
     expect(await countFreeSeats()).toBe(3)
   })
 })
 
 describe('a ticket that makes the start fail', () => {
   it.each(['"poison"', '"unlucky"'])(
-    '[LOBBY-945] with %s costs only three strangers per hour their seats',
+    '[LOBBY-945] with %s costs only one stranger per day a seat',
     async (dataJson) => {
       const { playAlone, matchOf, row, skip } = await asyncCluster()
-      let lostSeats = 0
+      const lostAtHours = []
 
-      for (let count = 0; count < 6; count++) {
-        const pool = `pool-${count}`
-        const { matchId = '' } = (await playAlone(`stranger-${count}`, { pool })).ticket
-        const eve = await playAlone('eve', { pool, dataJson }).catch((error) => {
-          expect(error).toMatchObject(COOLDOWN)
-        })
-        if (eve?.status === 'matched') await matchOf(matchId).leave('eve')
+      for (let hour = 0; hour < 28; hour += 2) {
+        const pool = `pool-${hour}`
+        const { matchId = '' } = (await playAlone(`stranger-${hour}`, { pool })).ticket
+        const eve = await playAlone('eve', { pool, dataJson })
+        if (eve.status !== 'rejected') await matchOf(matchId).leave('eve')
 
-        if (seated(await row(matchId)).length === 0) lostSeats++
-        await skip(10 * MINUTE_MS)
+        if (seated(await row(matchId)).length === 0) lostAtHours.push(hour)
+        await skip(2 * HOUR_MS)
       }
 
-      expect(lostSeats).toBe(3)
+      expect(lostAtHours).toEqual([0, 24])
     },
   )
 
-  it('[LOBBY-945] cannot wait next to one stranger after another', async () => {
-    const { playAlone, put, skip } = await asyncCluster(TRIO)
-    for (const pool of ['a', 'b', 'c']) {
-      await playAlone(`first-${pool}`, { pool })
-      await playAlone('eve', { pool, dataJson: '"poison"' })
-      await playAlone(`last-${pool}`, { pool })
-      await skip(10 * MINUTE_MS)
+  it.each(['current', 'earlier'])(
+    '[LOBBY-945] cannot wait next to one stranger after another as the %s ticket',
+    async (which) => {
+      const { playAlone, put, skip } = await asyncCluster(TRIO)
+      const remaining = []
+      for (const pool of ['a', 'b', 'c']) {
+        await playAlone(`first-${pool}`, { pool })
+        await playAlone('eve', { pool, dataJson: '"poison"' })
+        if (which === 'earlier') await put('eve', { lobby: 'new' })
+        remaining.push(seated((await playAlone(`last-${pool}`, { pool })).match))
+        await skip(2 * HOUR_MS)
+      }
+
+      expect(remaining).toEqual([['last-a'], ['first-b', 'last-b'], ['first-c', 'last-c']])
+    },
+  )
+
+  it('[LOBBY-945] cannot keep a pool from starting matches by returning to it', async () => {
+    const { playAlone, skip } = await asyncCluster(TRIO)
+    let match
+    for (const stranger of ['ann', 'bob', 'cid', 'dan', 'fay']) {
+      await playAlone('eve', { dataJson: '"poison"' })
+      match = (await playAlone(stranger)).match
+      await skip(MINUTE_MS)
     }
 
-    await expect(put('eve')).rejects.toMatchObject(COOLDOWN)
+    expect(seated(match)).toEqual(['cid', 'dan', 'fay'])
   })
 
-  it('[LOBBY-945] ties up the seats of other players for only an hour', async () => {
-    const { playAlone, skip, countFreeSeats } = await publicCluster(TRIO)
+  it('[LOBBY-945] ties up no seats of other players', async () => {
+    const { playAlone, countFreeSeats } = await publicCluster(TRIO)
     for (const pool of ['a', 'b', 'c']) {
       await playAlone('ann', { pool })
       await playAlone('eve', { pool, dataJson: '"poison"' })
-      await playAlone('bob', { pool })
+      await playAlone(`last-${pool}`, { pool })
     }
 
-    await skip(50 * MINUTE_MS)
     expect(await countFreeSeats()).toBe(3)
   })
 
