@@ -29,7 +29,7 @@ export interface Runtime {
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>
   /** Creates a deadline `ms` from now. Call `dispose()` when the work is done to release its timer. */
-  deadline(ms: number): Deadline
+  deadline(ms: number, options?: DeadlineOptions): Deadline
   /**
    * Returns an independent random stream for each name. Drawing numbers in one component therefore does not affect the
    * numbers that another component gets.
@@ -125,21 +125,22 @@ export async function every<T>(
 /** Decides which work goes first when the store is overloaded. */
 export type Priority = 'high' | 'normal' | 'low'
 
+/** A deadline carries these because every store and network call already receives it. */
+export interface DeadlineOptions {
+  /** The request's trace span, or undefined if the request is not traced. */
+  readonly span?: Span | undefined
+  /** Overrides the default priority of the store calls that receive the deadline. */
+  readonly priority?: Priority | undefined
+}
+
 /**
  * The time by which a request must complete. Every operation in the request receives the deadline, so no operation
  * waits longer than the caller does. A deadline can expire or be canceled.
  */
 export class Deadline {
   readonly atMs: number
-  /**
-   * The request's trace span, or undefined if the request is not traced. The deadline carries the span because every
-   * store and network call already receives the deadline.
-   */
-  span: Span | undefined
-  /** Overrides the default priority of the store calls that receive this deadline. */
-  priority: Priority | undefined
-  /** Lets a busy store delay the request's conditional write by a few milliseconds, so that more writes share its commit. */
-  canWait = false
+  readonly span: Span | undefined
+  readonly priority: Priority | undefined
   readonly #nowMs: () => number
   readonly #cancelTimer: () => void
   #abortReason: DeadlineExceededError | undefined
@@ -148,7 +149,9 @@ export class Deadline {
   #shields = 0
   #deferredCancel: string | undefined
 
-  constructor(nowMs: () => number, ms: number, setTimer: SetTimer) {
+  constructor(nowMs: () => number, ms: number, setTimer: SetTimer, options?: DeadlineOptions) {
+    this.span = options?.span
+    this.priority = options?.priority
     this.#nowMs = nowMs
     this.atMs = nowMs() + ms
     this.#cancelTimer = setTimer(Math.max(0, ms), () =>
@@ -241,9 +244,9 @@ export async function withDeadline<T>(
   ms: number,
   work: (deadline: Deadline) => Promise<T>,
   priority?: Priority,
+  span?: Span,
 ): Promise<T> {
-  const deadline = runtime.deadline(ms)
-  deadline.priority = priority
+  const deadline = runtime.deadline(ms, { priority, span })
   try {
     return await work(deadline)
   } finally {

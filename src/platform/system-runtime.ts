@@ -45,7 +45,7 @@ export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOpti
     clock,
     monotonicNowMs,
     sleep: (ms, signal) => sleep(setTimer, ms, signal),
-    deadline: (ms) => new Deadline(monotonicNowMs, ms, setTimer),
+    deadline: (ms, options) => new Deadline(monotonicNowMs, ms, setTimer, options),
     random(name) {
       let stream = streams.get(name)
       if (!stream) {

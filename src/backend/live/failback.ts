@@ -88,7 +88,12 @@ export class Failback {
   async #tryReturn(session: Session, home: string): Promise<void> {
     const { runtime, log } = this.#deps
     try {
-      await withDeadline(runtime, RETURN_TIMEOUT_MS, (deadline) => this.#return(session, home, deadline))
+      await withDeadline(
+        runtime,
+        RETURN_TIMEOUT_MS,
+        (deadline) => this.#return(session, home, deadline),
+        'low',
+      )
     } catch (error) {
       log.debug('failed to return a session to its region; retrying later', { error: errorMessage(error) })
     }
@@ -96,7 +101,6 @@ export class Failback {
 
   async #return(session: Session, home: string, deadline: Deadline): Promise<void> {
     const { store, tickets, events, runtime } = this.#deps
-    deadline.priority = 'low'
     if (await tickets?.readHasOpenTicket(session.userId, deadline)) return
 
     const command = { from: session.region, to: home, nowMs: runtime.wallNowMs() }

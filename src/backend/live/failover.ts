@@ -1,6 +1,6 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { isReadOnly } from '../../platform/http/callers.ts'
 import type { Relocate } from '../regions/failover/relocation.ts'
 import type { SessionEvents, SessionStore } from '../sessions/ports.ts'
@@ -53,11 +53,11 @@ export class Failover {
     if (to === undefined || to === from) return
     this.#relocatingSessionIds.add(sessionId)
     try {
-      const result = await withDeadline(runtime, RELOCATION_TIMEOUT_MS, (deadline) => {
-        // A match continues in any region, so its moves must not wait for the relocation.
-        if ([...feeds].some(({ resumesMatch }) => resumesMatch)) deadline.priority = 'low'
-        return store.relocate(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline, session)
-      })
+      // A match continues in any region, so its moves must not wait for the relocation.
+      const priority = [...feeds].some(({ resumesMatch }) => resumesMatch) ? 'low' : undefined
+      const relocate = (deadline: Deadline) =>
+        store.relocate(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline, session)
+      const result = await withDeadline(runtime, RELOCATION_TIMEOUT_MS, relocate, priority)
       if (result?.hasRelocated) events.sessionRelocated(result.session)
       if (result) this.#onUpdate(result.session)
     } finally {

@@ -10,6 +10,8 @@ import { CLOSE } from './protocol.ts'
 
 const TOKEN_TIMEOUT_MS = 5_000
 const READ_TIMEOUT_MS = 5_000
+/** A player who reconnects after a failure cannot play until the session has been read. */
+export const CONNECT_PRIORITY = 'high'
 
 export interface FeedAccessDeps {
   readonly store: Pick<SessionStore, 'find'>
@@ -38,8 +40,6 @@ export class FeedAccess {
   /** Returns undefined if the session does not exist or belongs to another player. */
   findSession(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session | undefined> {
     const { store, runtime } = this.#deps
-    // A player who reconnects after a failure cannot play until this read completes.
-    deadline.priority = 'high'
     return store.find(sessionId, runtime.wallNowMs(), deadline, sessionOwner(caller))
   }
 
@@ -71,9 +71,8 @@ export class FeedAccess {
       if (isFirstToken && caller.kind === 'player') rateLimiter.charge(caller.userId, 1)
       if (isFirstToken && !guestLimiter.tryCharge(caller, 1))
         return feed.close(CLOSE.tooManyMessages, TOO_MANY_GUEST_REQUESTS)
-      const session = await withDeadline(runtime, READ_TIMEOUT_MS, (deadline) =>
-        this.findSession(feed.sessionId, caller, deadline),
-      )
+      const find = (deadline: Deadline) => this.findSession(feed.sessionId, caller, deadline)
+      const session = await withDeadline(runtime, READ_TIMEOUT_MS, find, CONNECT_PRIORITY)
       if (!session) return feed.close(CLOSE.sessionNotFound, 'session not found')
       // A feed that closed in the meantime stays unauthenticated, so that a full server can evict it.
       if (!feed.isOpen) return

@@ -41,11 +41,7 @@ export class BackgroundWork {
 
   /** Gives `work` a deadline for its store calls. */
   withTimeout<T>(priority: Priority, work: (deadline: Deadline) => Promise<T>, span?: Span): Promise<T> {
-    return withDeadline(this.#runtime, STORE_TIMEOUT_MS, (deadline) => {
-      deadline.span = span
-      deadline.priority = priority
-      return work(deadline)
-    })
+    return withDeadline(this.#runtime, STORE_TIMEOUT_MS, work, priority, span)
   }
 
   /** Starts a tracing span, or returns undefined if none of the match's tickets is traced. */

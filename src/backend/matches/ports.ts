@@ -28,6 +28,11 @@ export interface Expiring {
   readonly ttlMs?: number | undefined
 }
 
+export interface WriteOptions extends Expiring {
+  /** Lets a busy store delay the write by a few milliseconds, so that more writes share its commit. */
+  readonly canWait?: boolean | undefined
+}
+
 /** A `local` read can be stale. A `serial` read sees every acknowledged write, from any site. */
 export type MatchReadLevel = 'local' | 'serial'
 
@@ -53,7 +58,7 @@ export interface MatchStore {
     table: MatchTable,
     key: string,
     expected: number | undefined,
-    row: VersionedRow & Expiring,
+    row: VersionedRow & WriteOptions,
     deadline: Deadline,
   ): Promise<boolean>
   /** Deletes the ticket if its version equals `expected`. */

@@ -1,4 +1,5 @@
 import type { RequestContext } from '../../base/request-context.ts'
+import type { Priority } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
 import type { Caller } from './callers.ts'
 
@@ -31,6 +32,8 @@ export interface RequestLocals {
   isForwarded?: boolean
   /** Overrides the default request timeout, for example to subtract the time that the request spent in a queue. */
   timeoutMs?: number
+  /** The priority of the request's store calls. Like `timeoutMs`, set it before the first use of `context.deadline`. */
+  priority?: Priority
   /**
    * True if load shedding rejected the request. Shed requests are logged at debug level, to avoid adding to the load.
    */

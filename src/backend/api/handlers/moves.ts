@@ -99,7 +99,7 @@ export class Moves {
       const body = parse()
       locals.userId = body.user_id
       locals.matchId = body.match_id
-      locals.context.deadline.priority = 'high'
+      locals.priority = 'high'
 
       const move = {
         userId: body.user_id,

@@ -2,6 +2,7 @@ import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../../platform/http/express.ts'
 import { guardedAccept } from '../../../platform/http/sockets.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
+import { CONNECT_PRIORITY } from '../../live/feed-access.ts'
 import type { LiveFeeds } from '../../live/live-feeds.ts'
 import type { AcceptWebSocket } from '../ports.ts'
 import { type Middleware, requireWebSocket } from '../middleware/middleware.ts'
@@ -31,6 +32,7 @@ export function liveRouter(deps: LiveRouterDeps, { allowSocket, shedLoad }: Midd
     .get(allowSocket('player', 'game-server', 'operator'), requireWebSocket, shedLoad, async (req, res) => {
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
       const query = validate(liveQuery, req.query)
+      res.locals.priority = CONNECT_PRIORITY
       const accept = await feeds.admit(id, query, res.locals.caller, res.locals.context, req.ip)
       acceptWebSocket(req, res, guardedAccept(runtime, accept))
     })

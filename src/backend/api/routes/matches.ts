@@ -85,7 +85,7 @@ export function matchesRouter(
         checkUser(caller, userId)
         middleware.charge(caller, LIST_COST)
         // After a failover, every player fetches their list at once, just when the live matches are resuming.
-        context.deadline.priority = 'low'
+        res.locals.priority = 'low'
         const listed = await tickets.listMatches(userId, context, actsForAnyUser(caller))
         sendJson(res, { matches: listed.map((match) => listedMatchView(match, userId, viewer)) })
       },
@@ -320,6 +320,6 @@ function toView(match: Match, actor: Actor, viewer: MatchViewer) {
 
 /** Matches that are being played go before new sessions and scores. */
 const highPriority: RequestHandler = (_req, res, next) => {
-  res.locals.context.deadline.priority = 'high'
+  res.locals.priority = 'high'
   next()
 }

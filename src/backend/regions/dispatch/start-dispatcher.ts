@@ -116,8 +116,9 @@ export class StartDispatcher {
   ): Promise<ForwardResult> {
     const { gateway, breakers, events, runtime } = this.#deps
     // Each attempt gets at most half of the remaining time, which leaves time for another attempt.
-    const attemptDeadline = runtime.deadline(context.deadline.remainingMs() / 2)
-    attemptDeadline.span = context.deadline.span
+    const attemptDeadline = runtime.deadline(context.deadline.remainingMs() / 2, {
+      span: context.deadline.span,
+    })
     const unsubscribe = context.deadline.onAbort(() => attemptDeadline.cancel('the client disconnected'))
     let result: ForwardResult
     try {

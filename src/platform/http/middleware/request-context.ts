@@ -77,13 +77,14 @@ export function openContext(
   let wasAborted = false
 
   function startDeadline(): Deadline {
-    const newDeadline = runtime.deadline(locals.timeoutMs ?? requestTimeoutMs)
-    if (wasAborted || isDisconnected()) newDeadline.cancel(DISCONNECTED)
     if (tracer && locals.logging === 'normal') {
       const isTracedByMain = locals.caller?.kind === 'main' && req.headers[TRACED_HEADER] !== undefined
       const route = { method: req.method, path: routeName(req, locals) }
-      newDeadline.span = locals.span = tracer.start(route, trace, isTracedByMain)
+      locals.span = tracer.start(route, trace, isTracedByMain)
     }
+    const { timeoutMs = requestTimeoutMs, priority, span } = locals
+    const newDeadline = runtime.deadline(timeoutMs, { priority, span })
+    if (wasAborted || isDisconnected()) newDeadline.cancel(DISCONNECTED)
     return newDeadline
   }
 

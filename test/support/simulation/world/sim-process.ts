@@ -111,7 +111,7 @@ export function simRuntime({ scheduler, seed, simProcess, clock, jumpDelayMs }: 
     clock: steady,
     monotonicNowMs: () => scheduler.nowMs,
     sleep: (ms, signal) => sleep(simProcess.arm, ms, signal),
-    deadline: (ms) => new Deadline(() => scheduler.nowMs, ms, simProcess.arm),
+    deadline: (ms, options) => new Deadline(() => scheduler.nowMs, ms, simProcess.arm, options),
     random,
     newId: () => v4({ random: Uint8Array.from({ length: 16 }, () => integerBelow(random('ids'), 256)) }),
     reportError(error) {

@@ -100,9 +100,8 @@ describe('the trace of a forwarded start request', () => {
         close: async () => {},
       }
       const { runtime } = manualRuntime()
-      const deadline = runtime.deadline(1_000)
       const span = new FakeSpan('t1')
-      if (isTraced) deadline.span = span
+      const deadline = runtime.deadline(1_000, isTraced ? { span } : {})
       const context = { requestId: 'r', deadline, log: silentLogger, trace: { traceparent: TRACEPARENT } }
       const request = {
         sessionId: 's',
