@@ -29,10 +29,8 @@ import { ENTRY_TTL_MS, ROW_TTL_MS } from '../../src/backend/matches/ports.ts'
 import { MAX_MEMBERS } from '../../src/backend/matches/roster.ts'
 import { MAX_FAILOVER_PAUSE_MS } from '../../src/backend/matches/rules/failover-pauses.ts'
 import { MAX_EXTENSION_MS } from '../../src/backend/matches/rules/match-clock.ts'
-import { MOVES_PER_SECOND } from '../../src/backend/matches/rules/moves.ts'
 import { MAX_SUMMARY_BYTES } from '../../src/backend/matches/rules/reduce.ts'
 import * as budget from '../../src/backend/matches/rules/time-budget.ts'
-import { TASK_TIMEOUT_MS } from '../../src/backend/matches/tasks/task-runner.ts'
 import * as task from '../../src/backend/matches/tasks/task.ts'
 import { MAX_SPECTATED_MATCHES } from '../../src/backend/matches/spectators/spectator-cache.ts'
 import { DELIVERY_TIMEOUT_MS, GIVE_UP_AFTER_MS } from '../../src/backend/matches/webhooks/retries.ts'
@@ -102,7 +100,7 @@ const SUBJECTS: readonly Subject[] = [
       ],
       [
         'Moves, including illegal ones and retries',
-        `${MOVES_PER_SECOND} per second`,
+        `${match.MOVES_PER_SECOND} per second`,
         problem('rate_limited'),
       ],
       ['Unanswered moves on one WebSocket', count(MAX_MOVES_IN_FLIGHT), 'The socket closes with 4429.'],
@@ -317,7 +315,7 @@ const SUBJECTS: readonly Subject[] = [
       ['A task', bytes(task.MAX_TASK_BYTES), problem('rules_failed')],
       [
         'One call of `onTask`',
-        `${time(TASK_TIMEOUT_MS)}, and an answer of ${bytes(task.MAX_TASK_BYTES)}`,
+        `${time(task.TASK_TIMEOUT_MS)}, and an answer of ${bytes(task.MAX_TASK_BYTES)}`,
         `The task runs again after ${time(task.FIRST_TASK_RETRY_MS)}, and then after twice as long each time, up to ${time(task.MAX_TASK_RETRY_MS)}.`,
       ],
       ['Runs in one match', `${task.TASK_STARTS_PER_SECOND} per second`, 'The run is postponed.'],

@@ -5,6 +5,7 @@ export const MAX_MATCH_PLAYERS = 100
 export const MAX_STATE_BYTES = 16 * 1024
 /** A move is small, because even an illegal move is parsed three times. */
 export const MAX_MOVE_BYTES = 2 * 1024
+export const MOVES_PER_SECOND = 5
 /** The maximum size of the JSON that describes a game server. */
 export const MAX_SERVER_BYTES = 2 * 1024
 export const MAX_PROFILE_BYTES = 256

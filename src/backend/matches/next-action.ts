@@ -1,3 +1,4 @@
+import { REGISTRY_INTERVAL_MS } from '../regions/discovery/intervals.ts'
 import type { PeerMonitor } from '../regions/outages/peer-monitor.ts'
 import { isActive, isRunningOnGameServer, isRunningWithRules, type Match } from './match.ts'
 import { policyOf } from './policy.ts'
@@ -8,11 +9,11 @@ import { takeoverAtMs, type TakeoverDeps } from './tasks/task.ts'
 import { TIMER_GRACE_MS } from './writes/catch-up.ts'
 
 /** By this time after a deadline, the first server's write has normally reached the others. */
-const BACKUP_TIMER_MS = 900
+const BACKUP_TIMER_MS = TIMER_GRACE_MS + 500
 /** Long enough for a ping to time out before the timer fires. */
 const NEAR_TIMER_MS = 3_000
 /** After this long, the leases show whether a member has switched servers because of a failure. */
-const RECENT_SWITCH_MS = 6_000
+const RECENT_SWITCH_MS = 3 * REGISTRY_INTERVAL_MS
 const ROUTED_POLL_MS = 10_000
 const RUNNER_POLL_MS = 10_000
 /** A match that a game server runs rarely changes. */

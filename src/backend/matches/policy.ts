@@ -1,5 +1,6 @@
 import type { Priority } from '../../base/runtime-port.ts'
 import { ASYNC_MATCH_TTL_MS, LONG_TTL_MS, MAX_IDLE_MS } from './async/async-match.ts'
+import { MOVES_PER_SECOND } from './match-config.ts'
 
 /** The values in which live and asynchronous matches differ. */
 export interface MatchPolicy {
@@ -34,7 +35,7 @@ export const LIVE_POLICY: MatchPolicy = {
   seatCountsAt: 'start',
   maxRematchBroadcasts: 400,
   minPollMs: 2_000,
-  minTimerDelayMs: 200,
+  minTimerDelayMs: 1_000 / MOVES_PER_SECOND,
   timerFailure: { maxMs: 15 * 60_000, maxRetryMs: 40_000 },
   tasks: { max: 100, per: 'server' },
   topicSuffixes: { deadlines: ' timers', webhooks: '' },

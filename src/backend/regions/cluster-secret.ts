@@ -62,15 +62,14 @@ const POLL_INTERVAL_MS = 2_000
  * How long a server keeps signing with the previous secret, so that its peers have time to load the new
  * secret.
  */
-const SIGN_WITH_PREVIOUS_MS = 10_000
+const SIGN_WITH_PREVIOUS_MS = 5 * POLL_INTERVAL_MS
 /** How long the previous secret is accepted after a renewal. */
 const ACCEPT_PREVIOUS_MS = 60_000
 /**
  * A server that starts after a renewal accepts the previous secret only for this long. Such a server must compare the
- * renewal's timestamp with its own wall clock, so this period is 30 seconds shorter than `ACCEPT_PREVIOUS_MS` to allow
- * for clock skew.
+ * renewal's timestamp with its own wall clock, so this period is shorter to allow for clock skew.
  */
-const ACCEPT_PREVIOUS_AFTER_STARTUP_MS = 30_000
+const ACCEPT_PREVIOUS_AFTER_STARTUP_MS = ACCEPT_PREVIOUS_MS - 30_000
 
 /**
  * Servers and operators derive their credentials from the cluster secret. The first server that opens a store generates

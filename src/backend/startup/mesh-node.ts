@@ -14,6 +14,7 @@ import {
   type MeshView,
   MESSAGE_TOPICS,
 } from '../regions/discovery/mesh-port.ts'
+import { JOIN_TIMEOUT_MS } from '../regions/discovery/intervals.ts'
 import { parseServerDescriptor } from '../regions/discovery/server-registry.ts'
 import { parseMeshView } from '../schemas/mesh-view.ts'
 import type { ServerConfig } from '../config/server-config.ts'
@@ -21,8 +22,6 @@ import type { ServerConfig } from '../config/server-config.ts'
 const CLUSTER = 'gamemesh-servers'
 /** How long a server spends notifying its peers that it is shutting down. */
 const LEAVE_MS = 300
-/** Must be shorter than the interval between join attempts. */
-const JOIN_TIMEOUT_MS = 4_000
 /** The node metadata key that holds the `ServerDescriptor`. */
 const DESCRIPTOR_KEY = 'server'
 /** The event name for all broadcasts. */

@@ -2,7 +2,7 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import { TokenBuckets } from '../../../base/token-buckets.ts'
 import type { Caller } from '../../../platform/http/callers.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
-import { MOVES_PER_SECOND } from '../../matches/rules/moves.ts'
+import { MOVES_PER_SECOND } from '../../matches/match-config.ts'
 
 const LIMITS = { burstUnits: MOVES_PER_SECOND, msPerUnit: 1_000 / MOVES_PER_SECOND }
 const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`

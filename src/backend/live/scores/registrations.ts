@@ -5,7 +5,7 @@ import type { Role, SendEvent } from './score-events.ts'
 /** Renewals repair the effects of lost messages. */
 export const RENEWAL_INTERVAL_MS = 60_000
 /** How long a registration, route or floor lasts. It survives one lost renewal. */
-export const LEASE_MS = 150_000
+export const LEASE_MS = 2.5 * RENEWAL_INTERVAL_MS
 export const MAX_REGISTERED_PLAYERS = 100_000
 
 export interface RegistrationsDeps {

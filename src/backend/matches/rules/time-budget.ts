@@ -17,7 +17,7 @@ const HEAVY_BURST_MS = 50
  * The debt of the queue at which each kind of caller is rejected. The gaps exceed one timeout, so that callers of
  * one kind cannot push the debt to the next kind's limit, however many they are.
  */
-const MAX_DEBT_MS = { timedOut: 10, heavy: 300, light: 800 }
+const MAX_DEBT_MS = { timedOut: 10, heavy: TIMEOUT_MS + 50, light: 3 * TIMEOUT_MS + 50 }
 
 /** A shorter call costs less than the request that caused it. */
 const NEGLIGIBLE_MS = 2

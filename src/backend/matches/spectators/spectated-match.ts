@@ -1,5 +1,6 @@
 import { type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
 import type { ServerHealth } from '../../regions/health/server-health.ts'
+import { MIN_OUTAGE_MS } from '../../regions/outages/outages.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { expireMatch } from '../life-cycle.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
@@ -7,12 +8,12 @@ import type { ClockReading, MatchClock } from '../rules/match-clock.ts'
 import { readMatchRow, type RowReader } from '../versioned-rows.ts'
 import { spectateFailed, type SpectatorViews } from './spectator-views.ts'
 
-const READ_INTERVAL_MS = 1_000
+export const READ_INTERVAL_MS = 1_000
 const READ_TIMEOUT_MS = 3_000
 /** After this long, polls stop waiting for a read and get the previous snapshot. */
 const SLOW_READ_MS = 250
 /** Longer than it takes to detect an outage. */
-const MAX_STALE_MS = 5_000
+const MAX_STALE_MS = MIN_OUTAGE_MS + 2 * READ_INTERVAL_MS
 /** If anyone still follows an expired match, its real end is stored within this time. */
 const EXPIRY_GRACE_MS = 60_000
 

@@ -1,12 +1,17 @@
 import { OverloadedError } from '../../../base/errors.ts'
 import type { MatchConfigs } from '../match-config.ts'
-import { SpectatedMatch, type SpectatedMatchDeps, type SpectatorResponse } from './spectated-match.ts'
+import {
+  READ_INTERVAL_MS,
+  SpectatedMatch,
+  type SpectatedMatchDeps,
+  type SpectatorResponse,
+} from './spectated-match.ts'
 
 /** This also limits the reads that all of a server's spectators can cause in one second. */
 export const MAX_SPECTATED_MATCHES = 2_000
 const MAX_CHARACTERS = 32_000_000
 /** A match that has a spectator is read more often than this, so polls of other IDs cannot evict it. */
-const MIN_IDLE_MS = 2_500
+const MIN_IDLE_MS = 2.5 * READ_INTERVAL_MS
 const MAX_IDLE_MS = 30_000
 
 const FULL = new OverloadedError('spectators are watching too many matches on this server; retry later')

@@ -19,9 +19,8 @@ import type { RulesEngine } from '../rules/rules-engine.ts'
 import type { RulesPlayer } from '../rules/rules.ts'
 import type { MatchChange, WritableMatch } from '../writes/queued-request.ts'
 import type { OnTask } from './on-task.ts'
-import { extendAttempt, pendingTask, serializeAnswer } from './task.ts'
+import { extendAttempt, pendingTask, serializeAnswer, TASK_TIMEOUT_MS } from './task.ts'
 
-export const TASK_TIMEOUT_MS = 30_000
 /** After a longer wait for a slot, another server may have taken over, or could do so while the hook runs. */
 const LONG_WAIT_MS = 5_000
 const FIRST_WRITE_RETRY_MS = 500

@@ -12,8 +12,9 @@ export const MAX_TASK_BYTES = 4 * 1024
 export const TASK_STARTS_PER_SECOND = 2
 /** Limits what a match can cost while no player takes part. Retries do not count, or a long outage would strand the match. */
 export const MAX_TASKS_WITHOUT_MOVE = 200
-/** Exceeds the hook's time limit. It doubles with each attempt. */
-export const FIRST_TASK_RETRY_MS = 40_000
+export const TASK_TIMEOUT_MS = 30_000
+/** Leaves time to commit the answer. It doubles with each attempt. */
+export const FIRST_TASK_RETRY_MS = TASK_TIMEOUT_MS + 10_000
 /** Retries end when the match expires. The range of the alert `GamemeshTasksFailing` must span three of these delays. */
 export const MAX_TASK_RETRY_MS = 10 * 60_000
 /** If the runner is gone, only this share of the delay applies. A task that crashes its servers therefore still backs off. */

@@ -11,6 +11,7 @@ import type { RegionHealth } from '../failover/region-health.ts'
 import type { KnownServers } from './known-servers.ts'
 import type { Mesh, MeshEvents, MeshMember, MeshView, MessageTopic, OpenMesh } from './mesh-port.ts'
 import { hasSignificantChange } from './descriptor-changes.ts'
+import { JOIN_TIMEOUT_MS, REGISTRY_INTERVAL_MS } from './intervals.ts'
 import { withReachableUrl } from './reachable-url.ts'
 import {
   type RegistryContent,
@@ -20,13 +21,8 @@ import {
   type ServerLease,
 } from './server-registry.ts'
 
-/**
- * How often a server renews its lease and reads the registry. Even without mesh peers, a server detects another
- * server's crash within four intervals.
- */
-const REGISTRY_INTERVAL_MS = 2_000
 /** How long a lease stays in the registry after its last renewal. */
-const LEASE_TTL_MS = 20_000
+const LEASE_TTL_MS = 10 * REGISTRY_INTERVAL_MS
 /** The TTL of the final lease renewal on shutdown. No shorter TTL works in every store. */
 const FINAL_LEASE_TTL_MS = 1_000
 const REGISTRY_TIMEOUT_MS = 4_000
@@ -41,7 +37,7 @@ const MAX_JOIN_ADDRESSES = 16
 const RUN_ID_LENGTH = 12
 const PINGS_PER_REGION = 2
 /** The minimum time between join attempts. It is long enough that attempts never overlap. */
-const JOIN_INTERVAL_MS = 5_000
+const JOIN_INTERVAL_MS = JOIN_TIMEOUT_MS + 1_000
 /**
  * The number of consecutive failed joins before a warning. Occasional failures are normal, because a crashed
  * server stays in the registry until its lease expires.

@@ -1,5 +1,6 @@
 import type { Logger } from '../../../base/logger-port.ts'
 import { every, type Runtime } from '../../../base/runtime-port.ts'
+import { REGISTRY_INTERVAL_MS } from '../discovery/intervals.ts'
 import type { MeshMember } from '../discovery/mesh-port.ts'
 import type { ServerLease, ServerRegistry } from '../discovery/server-registry.ts'
 import type { OutageMonitor } from '../outages/outage-monitor.ts'
@@ -18,8 +19,7 @@ const RELIABLE_SLOW_MS = SLOW_MS / 2
 /** A reliable peer has had no failure for this long. */
 const RELIABLE_AFTER_MS = 10_000
 const MAX_FAILED_CALLS = 3
-/** Three lease renewals. */
-const RECENT_MS = 6_000
+const RECENT_MS = 3 * REGISTRY_INTERVAL_MS
 /** A new server joins the mesh before this many pings can fail. */
 const MAX_FAILED_PINGS = 4
 /** Each check queries only a few servers, so that an outage causes few messages. */

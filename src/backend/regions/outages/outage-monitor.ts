@@ -18,7 +18,7 @@ const MAX_PROBE_TIMEOUT_MS = 30_000
 /** Short enough that a success from before a stall has expired by the time that any server declares the outage. */
 const RECENT_SUCCESS_MS = 1_200
 /** Players get a message in each phase. It pauses their clocks for the grace period, so the next must arrive sooner. */
-const PHASE_MS = 3_000
+const PHASE_MS = GRACE_MS - 2_000
 /** A frozen Cassandra node fails fewer probes in this time, because the driver soon stops using it. */
 const FLAPPING_FAILURES = 6
 const FLAPPING_WINDOW_MS = 30_000

@@ -1,3 +1,5 @@
+import { REGISTRY_INTERVAL_MS } from '../discovery/intervals.ts'
+
 /** A shorter interruption is not an outage. */
 export const MIN_OUTAGE_MS = 3_000
 /** Match clocks stay paused for this long after a recovery, so that players can reconnect. */
@@ -7,7 +9,7 @@ export const MIN_UPTIME_MS = 30_000
 /** Every server reads every other server's outages with the registry, so the list is short. */
 export const MAX_OUTAGES = 8
 /** The lease of a healthy server is never older than this. */
-export const MAX_LEASE_AGE_MS = 4_000
+export const MAX_LEASE_AGE_MS = 2 * REGISTRY_INTERVAL_MS
 
 /** An interval of wall time in which a server was frozen or could not use the store. */
 export interface Outage {

@@ -7,7 +7,7 @@ const POLL_INTERVAL_MS = 5_000
 /** A state that stays unchanged for this long means that the last resize has finished or crashed. */
 const RESIZE_INTERVAL_MS = 30_000
 /** Polling stops this long after the last use, which leaves time for one more resize. */
-const IDLE_AFTER_MS = 120_000
+const IDLE_AFTER_MS = 4 * RESIZE_INTERVAL_MS
 
 /**
  * Polls the ranking's state, and starts a resize when one is due. A server that neither changes scores nor reads the

@@ -1,0 +1,6 @@
+/**
+ * How often a server renews its lease and reads the registry. Even without mesh peers, a server detects another
+ * server's crash within four intervals.
+ */
+export const REGISTRY_INTERVAL_MS = 2_000
+export const JOIN_TIMEOUT_MS = 4_000
