@@ -6,9 +6,8 @@ import {
 } from '../../src/backend/api/middleware/middleware.ts'
 import { READ_COST } from '../../src/backend/api/routes/spectators.ts'
 import { ASYNC_COST, JOIN_COST } from '../../src/backend/api/routes/tickets.ts'
-import * as guests from '../../src/backend/auth/guest-rate-limiter.ts'
+import * as rates from '../../src/backend/auth/rate-limiter.ts'
 import { TTL_SECONDS as GUEST_TOKEN_SECONDS } from '../../src/backend/auth/guest-tokens.ts'
-import { BURST_UNITS, UNITS_PER_SECOND } from '../../src/backend/auth/player-rate-limiter.ts'
 import { MAX_TOKEN_LENGTH } from '../../src/backend/auth/player-tokens.ts'
 import { MAX_TOKENS } from '../../src/backend/auth/token-list.ts'
 import { MAX_QUEUES } from '../../src/backend/config/queue-file.ts'
@@ -95,7 +94,7 @@ const SUBJECTS: readonly Subject[] = [
     rows: [
       [
         'Requests and messages',
-        `${BURST_UNITS} [units](#cost-of-a-request) at once, then ${UNITS_PER_SECOND} per second`,
+        `${rates.PLAYER_REQUESTS.burstUnits} [units](#cost-of-a-request) at once, then ${rates.UNITS_PER_SECOND} per second`,
         RATE_LIMITED,
       ],
       [
@@ -112,23 +111,23 @@ const SUBJECTS: readonly Subject[] = [
     introduction:
       "The guests at one address share these limits on each server, in addition to the limits per player. An IPv6 /56 network counts as one address. Behind a proxy, set [`TRUST_PROXY`](settings.md#trust_proxy), or all guests share the limits of the proxy's address.",
     rows: [
-      ['New guests', rate(guests.NEW_GUESTS), problem('rate_limited')],
-      ['New sessions', rate(guests.STORED.sessions.perNetwork), problem('rate_limited')],
-      ['New sessions of one guest', rate(guests.STORED.sessions.perGuest), problem('rate_limited')],
+      ['New guests', rate(rates.NEW_GUESTS), problem('rate_limited')],
+      ['New sessions', rate(rates.STORED.sessions.perNetwork), problem('rate_limited')],
+      ['New sessions of one guest', rate(rates.STORED.sessions.perGuest), problem('rate_limited')],
       [
         'New tickets, including those for lobbies and rematches. Retries do not count, and a ticket that finds no match makes the next one free.',
-        rate(guests.STORED.tickets.perNetwork),
+        rate(rates.STORED.tickets.perNetwork),
         problem('rate_limited'),
       ],
-      ['New tickets of one guest', rate(guests.STORED.tickets.perGuest), problem('rate_limited')],
+      ['New tickets of one guest', rate(rates.STORED.tickets.perGuest), problem('rate_limited')],
       [
         'Units for requests and messages',
-        rate(guests.REQUESTS),
-        `${RATE_LIMITED} Each connected guest keeps a reserve of ${rate(guests.RESERVE)}.`,
+        rate(rates.REQUESTS),
+        `${RATE_LIMITED} Each connected guest keeps a reserve of ${rate(rates.RESERVE)}.`,
       ],
       [
         'WebSockets',
-        `${percent(guests.MAX_SOCKET_SHARE)} of \`MAX_WEBSOCKETS\`, up to ${count(guests.MAX_SOCKETS)}`,
+        `${percent(rates.MAX_SOCKET_SHARE)} of \`MAX_WEBSOCKETS\`, up to ${count(rates.MAX_SOCKETS)}`,
         'The socket closes with 4429.',
       ],
       [
@@ -373,7 +372,7 @@ const SUBJECTS: readonly Subject[] = [
         bytes(match.MAX_SERVER_BYTES),
         `The allocation fails, or \`ready\` gets ${problem('invalid_request')}.`,
       ],
-      ['Requests with one `server_token`', `${UNITS_PER_SECOND} per second`, problem('rate_limited')],
+      ['Requests with one `server_token`', `${rates.UNITS_PER_SECOND} per second`, problem('rate_limited')],
       ['Saves of the state', `${SAVES_PER_SECOND} per second`, problem('rate_limited')],
       [
         'Failed allocations in a row',

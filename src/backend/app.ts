@@ -61,7 +61,7 @@ export function createApp(deps: AppDeps): Express {
   const { runtime, log, events, tracer, access, loadShedder, requestTimeoutMs, acceptWebSocket } = deps
   const { starts, sessions, players, scoreWriters, queues, tickets, matches, lobbies, viewer, feeds } = deps
   const { gameRegions, routingHints, regions, regionNames, servers, consoleFeeds, demo, gameDir } = deps
-  const { guestTokens, guestLimiter, moves, tokenKey } = deps
+  const { guestTokens, rateLimiter, moves, tokenKey } = deps
   const perRequest = { runtime, log, events, tracer, requestTimeoutMs }
   const middleware = createMiddleware(deps)
   const app = createExpressApp().enable(RESPOND_TO_OPTIONS).set('trust proxy', deps.trustedProxies)
@@ -70,14 +70,14 @@ export function createApp(deps: AppDeps): Express {
   app.use(checkRequest(MAX_URL_LENGTH), checkHost(allowedHosts(deps.allowedHosts)))
   app.use('/game', gameCors)
 
-  app.use(startsRouter({ starts, access, guestLimiter, loadShedder, ...perRequest }, middleware))
+  app.use(startsRouter({ starts, access, rateLimiter, loadShedder, ...perRequest }, middleware))
   app.use(sessionsRouter({ sessions, regionNames }, middleware))
   app.use(healthRouter(deps.readiness))
   app.use(playersRouter({ players, scoreWriters }, middleware))
-  app.use(ticketsRouter({ queues, tickets, lobbies, viewer, guestLimiter }, middleware))
+  app.use(ticketsRouter({ queues, tickets, lobbies, viewer, rateLimiter }, middleware))
   app.use(matchesRouter({ matches, moves, tickets, lobbies, viewer, tokenKey, runtime }, middleware))
   app.use(spectatorsRouter({ spectators: deps.spectators, access, loadShedder, runtime, log }))
-  app.use(guestsRouter({ guestTokens, access, guestLimiter }, middleware))
+  app.use(guestsRouter({ guestTokens, access, rateLimiter }, middleware))
   app.use(usersRouter({ sessions, players, tickets, requestTimeoutMs }, middleware))
   app.use(liveRouter({ feeds, acceptWebSocket, runtime }, middleware))
   app.use(regionsRouter({ gameRegions, routingHints, regions, regionNames, servers, sessions }, middleware))

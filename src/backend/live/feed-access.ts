@@ -1,8 +1,8 @@
+import { errorMessage } from '../../base/errors.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { actsForAnyUser, type Caller, hasSameAccess, sessionOwner } from '../../platform/http/callers.ts'
 import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
-import { type GuestRateLimiter, TOO_MANY_GUEST_REQUESTS } from '../auth/guest-rate-limiter.ts'
-import { type PlayerRateLimiter, RATE_LIMIT_EXCEEDED } from '../auth/player-rate-limiter.ts'
+import type { RateLimiter } from '../auth/rate-limiter.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Feed } from './feed.ts'
@@ -15,8 +15,7 @@ export const CONNECT_PRIORITY = 'high'
 
 export interface FeedAccessDeps {
   readonly store: Pick<SessionStore, 'find'>
-  readonly rateLimiter: PlayerRateLimiter
-  readonly guestLimiter: GuestRateLimiter
+  readonly rateLimiter: RateLimiter
   /** Authenticates a token, and throws if the token is invalid. Undefined if authentication is off. */
   readonly identify?: ((token: string, address?: string) => Caller | Promise<Caller>) | undefined
   readonly runtime: Runtime
@@ -55,7 +54,7 @@ export class FeedAccess {
 
   /** Accepts a feed's first token or a replacement for it. If the token is rejected, closes the feed. */
   async authenticate(feed: Feed, token: string): Promise<void> {
-    const { identify, rateLimiter, guestLimiter, runtime } = this.#deps
+    const { identify, rateLimiter, runtime } = this.#deps
     if (!identify) return
     try {
       const caller = await identify(token, feed.address)
@@ -68,9 +67,7 @@ export class FeedAccess {
           CLOSE.forbidden,
           'a new token must have the same role as the first; open a new socket',
         )
-      if (isFirstToken && caller.kind === 'player') rateLimiter.charge(caller.userId, 1)
-      if (isFirstToken && !guestLimiter.tryCharge(caller, 1))
-        return feed.close(CLOSE.tooManyMessages, TOO_MANY_GUEST_REQUESTS)
+      if (isFirstToken) rateLimiter.charge(caller, 1)
       const find = (deadline: Deadline) => this.findSession(feed.sessionId, caller, deadline)
       const session = await withDeadline(runtime, READ_TIMEOUT_MS, find, CONNECT_PRIORITY)
       if (!session) return feed.close(CLOSE.sessionNotFound, 'session not found')
@@ -83,7 +80,7 @@ export class FeedAccess {
       const code = problemCode(error)
       if (code === 'internal') throw error
       if (code === 'unauthorized') feed.close(CLOSE.unauthorized, 'the token was rejected')
-      else if (code === 'rate_limited') feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
+      else if (code === 'rate_limited') feed.close(CLOSE.tooManyMessages, errorMessage(error))
       else feed.close(CLOSE.restart, 'the token could not be verified; try again')
     }
   }

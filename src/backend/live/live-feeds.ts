@@ -9,8 +9,7 @@ import {
   guardSocket,
   type SocketListener,
 } from '../../platform/http/sockets.ts'
-import { TOO_MANY_GUEST_REQUESTS, TOO_MANY_GUEST_SOCKETS } from '../auth/guest-rate-limiter.ts'
-import { parsingCost, RATE_LIMIT_EXCEEDED, readingCost } from '../auth/player-rate-limiter.ts'
+import { parsingCost, readingCost, TOO_MANY_GUEST_SOCKETS } from '../auth/rate-limiter.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import { MAX_BEST_PLAYERS } from '../players/player.ts'
@@ -125,10 +124,10 @@ export class LiveFeeds {
     context: RequestContext,
     address = '',
   ): Promise<AcceptSocket> {
-    const { generation, maxFeeds, guestLimiter } = this.#deps
+    const { generation, maxFeeds, rateLimiter } = this.#deps
     if (this.#stop.signal.aborted)
       throw new RequestRejectedError('shutting_down', 'Connect to another server.')
-    guestLimiter.checkHandshake(caller, address, maxFeeds)
+    rateLimiter.checkHandshake(caller, address, maxFeeds)
     // Check this before reading the session, which is missing if it started after the backup.
     if (query.generation !== undefined && query.generation !== generation)
       return this.#acceptAndClose(
@@ -150,7 +149,7 @@ export class LiveFeeds {
     if (isAllowed && !foundSession)
       return this.#acceptAndClose(address, CLOSE.sessionNotFound, 'session not found')
     // The middleware cannot rate limit a request that has no token, so count the request against the session's player.
-    if (foundSession && caller.kind === 'anonymous') this.#deps.rateLimiter.charge(foundSession.userId, 1)
+    if (foundSession && caller.kind === 'anonymous') rateLimiter.charge(caller, 1, foundSession.userId)
     return (socket) => {
       const nowMs = this.#deps.runtime.monotonicNowMs()
       if (this.#feeds.size === 0) this.players.pollAt(nowMs + SECOND_POLL_MS)
@@ -167,10 +166,10 @@ export class LiveFeeds {
 
   #followSession(feed: Feed, session: Session): void {
     // Reject the new socket. Evicting an old one would let a guest disconnect an opponent at the same address.
-    if (!this.#deps.guestLimiter.tryAddSocket(feed.caller, this.#deps.maxFeeds))
+    if (!this.#deps.rateLimiter.tryAddSocket(feed.caller, this.#deps.maxFeeds))
       return this.#evictFeed(feed, CLOSE.tooManyMessages, TOO_MANY_GUEST_SOCKETS)
     feed.admittedAs = feed.caller
-    this.#deps.guestLimiter.removePendingSocket(feed.socket)
+    this.#deps.rateLimiter.removePendingSocket(feed.socket)
 
     const oldest = actsForAnyUser(feed.caller) ? undefined : this.#playerSockets.add(session.userId, feed)
     this.sessions.add(feed, session)
@@ -193,7 +192,7 @@ export class LiveFeeds {
 
   /** A cluster without guests need not set `TRUST_PROXY`, so all of its players may appear to have one address. */
   #countAsPending(socket: ClientSocket, address = ''): void {
-    if (this.#deps.allowsGuests) this.#deps.guestLimiter.addPendingSocket(socket, address)
+    if (this.#deps.allowsGuests) this.#deps.rateLimiter.addPendingSocket(socket, address)
   }
 
   /** The handshake is accepted first, because a browser cannot read the status of a rejected handshake. */
@@ -201,7 +200,7 @@ export class LiveFeeds {
     return (socket) => {
       this.#countAsPending(socket, address)
       socket.close(code, reason)
-      return { message() {}, pong() {}, closed: () => this.#deps.guestLimiter.removePendingSocket(socket) }
+      return { message() {}, pong() {}, closed: () => this.#deps.rateLimiter.removePendingSocket(socket) }
     }
   }
 
@@ -214,7 +213,7 @@ export class LiveFeeds {
 
   #removeFeed(feed: Feed): void {
     feed.isOpen = false
-    if (this.#feeds.delete(feed) && feed.admittedAs) this.#deps.guestLimiter.removeSocket(feed.admittedAs)
+    if (this.#feeds.delete(feed) && feed.admittedAs) this.#deps.rateLimiter.removeSocket(feed.admittedAs)
     this.#playerSockets.remove(feed)
     this.players.remove(feed)
     this.sessions.remove(feed)
@@ -231,7 +230,7 @@ export class LiveFeeds {
         feed.lastReceivedAtMs = runtime.monotonicNowMs()
       },
       closed: () => {
-        this.#deps.guestLimiter.removePendingSocket(feed.socket)
+        this.#deps.rateLimiter.removePendingSocket(feed.socket)
         this.#removeFeed(feed)
       },
     }
@@ -296,12 +295,12 @@ export class LiveFeeds {
 
   /** Counts `units` against the player's rate limits. If a limit is exceeded, closes the feed and returns false. */
   #tryCharge(feed: Feed, units: number): boolean {
-    const { rateLimiter, guestLimiter } = this.#deps
-    if (feed.playerId === undefined) return true
-
-    if (!rateLimiter.tryCharge(feed.playerId, units)) feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
-    else if (!guestLimiter.tryCharge(feed.caller, units))
-      feed.close(CLOSE.tooManyMessages, TOO_MANY_GUEST_REQUESTS)
+    try {
+      this.#deps.rateLimiter.charge(feed.caller, units, feed.playerId)
+    } catch (error) {
+      if (!(error instanceof RequestRejectedError)) throw error
+      feed.close(CLOSE.tooManyMessages, error.message)
+    }
     return feed.isOpen
   }
 

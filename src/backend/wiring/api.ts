@@ -20,7 +20,6 @@ export function composeApi(deps: LimitedDeps, features: Features): AppDeps {
     access: auth.access,
     guestTokens: deps.guestTokens,
     rateLimiter: auth.rateLimiter,
-    guestLimiter: auth.guestLimiter,
     ...requests,
     metrics: () => metrics.text(),
     readiness: readiness(deps, cluster.discovery),

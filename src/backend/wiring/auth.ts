@@ -1,7 +1,6 @@
 import { isLoopback } from '../../platform/config/parsers.ts'
 import { Access } from '../auth/access.ts'
-import { GuestRateLimiter } from '../auth/guest-rate-limiter.ts'
-import { PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
+import { RateLimiter } from '../auth/rate-limiter.ts'
 import type { ComposeDeps } from './deps.ts'
 
 export type AuthFeature = ReturnType<typeof composeAuth>
@@ -28,8 +27,7 @@ export function composeAuth({
   })
   return {
     access,
-    rateLimiter: new PlayerRateLimiter(runtime),
-    guestLimiter: new GuestRateLimiter(runtime, log),
+    rateLimiter: new RateLimiter(runtime, log),
     /** Authenticates a token from a WebSocket message. Undefined if authentication is off. */
     identify:
       playerTokens &&

@@ -24,7 +24,6 @@ export function composeLiveFeeds(
     scoreWriters: config.scoreWriters,
     leaseRenewedAtMs: () => cluster.discovery.leaseRenewedAtMs,
     rateLimiter: auth.rateLimiter,
-    guestLimiter: auth.guestLimiter,
     allowsGuests: guestTokens !== undefined,
     isLocked,
     isHealthy: () => !health.problem,

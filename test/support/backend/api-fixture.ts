@@ -7,8 +7,7 @@ import type { PlacementPort, RegionDirectory, SessionsPort } from '../../../src/
 import { Moves } from '../../../src/backend/api/handlers/moves.ts'
 import { type AppDeps, createApp } from '../../../src/backend/app.ts'
 import { Access } from '../../../src/backend/auth/access.ts'
-import { GuestRateLimiter } from '../../../src/backend/auth/guest-rate-limiter.ts'
-import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
+import { RateLimiter } from '../../../src/backend/auth/rate-limiter.ts'
 import type { DispatchResult } from '../../../src/backend/regions/dispatch/start-dispatcher.ts'
 import type { KnownRegion } from '../../../src/backend/regions/region-names.ts'
 import type { MeshMember } from '../../../src/backend/regions/discovery/mesh-port.ts'
@@ -167,8 +166,7 @@ export class FakeDeps {
       allowedHosts: [],
       trustedProxies: 0,
       access: new Access({ credentials: clusterCredentials(), clock: runtime, region, isLocal: true }),
-      rateLimiter: new PlayerRateLimiter(runtime),
-      guestLimiter: new GuestRateLimiter(runtime, log),
+      rateLimiter: new RateLimiter(runtime, log),
       loadShedder,
       acceptWebSocket: acceptSimSocket,
       starts: {

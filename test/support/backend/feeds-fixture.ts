@@ -4,8 +4,7 @@ import { LiveFeeds, type LiveFeedsDeps } from '../../../src/backend/live/live-fe
 import type { FeedQuery } from '../../../src/backend/live/protocol.ts'
 import type { ServerDescriptor } from '../../../src/backend/regions/discovery/server-registry.ts'
 import type { ClientSocket, SocketListener } from '../../../src/platform/http/sockets.ts'
-import { GuestRateLimiter } from '../../../src/backend/auth/guest-rate-limiter.ts'
-import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
+import { RateLimiter } from '../../../src/backend/auth/rate-limiter.ts'
 import { type Caller, ANONYMOUS } from '../../../src/platform/http/callers.ts'
 import { type PlayerListener, PlayerService } from '../../../src/backend/players/player-service.ts'
 import { DEFAULT_SESSION_SETTINGS, type SessionSettings } from '../../../src/backend/sessions/session.ts'
@@ -100,8 +99,7 @@ export async function createFeeds(
     scoreRouter: { watch: () => {}, watchAbove: () => {} },
     scoreWriters: 'players',
     leaseRenewedAtMs: () => -Infinity,
-    rateLimiter: new PlayerRateLimiter(runtime),
-    guestLimiter: new GuestRateLimiter(runtime, silentLogger),
+    rateLimiter: new RateLimiter(runtime, silentLogger),
     regions: { isUnavailable: (region) => unavailable.has(region) },
     availableServers: () =>
       ['eu', 'us', 'asia']

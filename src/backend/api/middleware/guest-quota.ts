@@ -1,9 +1,9 @@
 import type { Request } from 'express'
 import type { Caller } from '../../../platform/http/callers.ts'
-import type { GuestRateLimiter, StoredKind } from '../../auth/guest-rate-limiter.ts'
+import type { RateLimiter, StoredKind } from '../../auth/rate-limiter.ts'
 
 /** Counts what one request stores against the limits on guests, at most once. */
-export function guestQuota(limiter: GuestRateLimiter, kind: StoredKind, caller: Caller, req: Request) {
+export function guestQuota(limiter: RateLimiter, kind: StoredKind, caller: Caller, req: Request) {
   let isCharged = false
 
   return {

@@ -13,8 +13,7 @@ import type { LoadShedder } from '../../../platform/http/middleware/load-sheddin
 import type { AllowedHosts } from '../../../platform/http/origins.ts'
 import { MAX_DETAIL_LENGTH, RequestRejectedError } from '../../../platform/http/problems.ts'
 import { isUpgrade } from '../../../platform/http/sockets.ts'
-import type { GuestRateLimiter } from '../../auth/guest-rate-limiter.ts'
-import { parsingCost, type PlayerRateLimiter } from '../../auth/player-rate-limiter.ts'
+import { parsingCost, type RateLimiter } from '../../auth/rate-limiter.ts'
 import { MatchRejectedError } from '../../matches/errors.ts'
 import { MAX_MOVE_BYTES, MAX_STATE_BYTES } from '../../matches/match-config.ts'
 import { TicketRejectedError } from '../../matchmaking/errors.ts'
@@ -61,21 +60,12 @@ function matchBodyCost(bytes: number): number {
 
 export interface MiddlewareDeps {
   readonly access: Authenticator
-  readonly rateLimiter: PlayerRateLimiter
-  readonly guestLimiter: GuestRateLimiter
+  readonly rateLimiter: RateLimiter
   readonly loadShedder: LoadShedder
 }
 
-export function createMiddleware({
-  access,
-  rateLimiter,
-  guestLimiter,
-  loadShedder,
-}: MiddlewareDeps): Middleware {
-  const charge = (caller: Caller, units: number) => {
-    if (caller.kind === 'player') rateLimiter.charge(caller.userId, units)
-    guestLimiter.charge(caller, units)
-  }
+export function createMiddleware({ access, rateLimiter, loadShedder }: MiddlewareDeps): Middleware {
+  const charge = (caller: Caller, units: number) => rateLimiter.charge(caller, units)
   const bodyOptions = {
     maxBytes: MAX_BODY_BYTES,
     onRead: (res: Response, bytes: number) => charge(res.locals.caller, parsingCost(bytes)),

@@ -1,9 +1,10 @@
 import type { Request, RequestHandler } from 'express'
 import type { Runtime } from '../../../base/runtime-port.ts'
+import { TokenBuckets } from '../../../base/token-buckets.ts'
 import { unauthorized } from '../../../platform/http/callers.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 import { BEARER_PREFIX } from '../../auth/access.ts'
-import { PlayerRateLimiter } from '../../auth/player-rate-limiter.ts'
+import { PLAYER_REQUESTS } from '../../auth/rate-limiter.ts'
 import { isIssuedFor, isServerToken } from '../../matches/hosting/tokens.ts'
 
 /** Returns the request's bearer token if it has the format of a game server's `server_token`. */
@@ -17,7 +18,7 @@ export function getServerToken({ headers: { authorization = '' } }: Request): st
  * here, and each real token has its own rate limit. The match service checks whether the token is still current.
  */
 export function allowServerToken(tokenKey: string, clock: Pick<Runtime, 'monotonicNowMs'>) {
-  const limiter = new PlayerRateLimiter(clock)
+  const limiter = new TokenBuckets(clock, PLAYER_REQUESTS)
 
   return (allow: RequestHandler): RequestHandler =>
     (req, res, next) => {

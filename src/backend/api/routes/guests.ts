@@ -5,7 +5,7 @@ import { createRouter, methodNotAllowed } from '../../../platform/http/express.t
 import type { Authenticator } from '../../../platform/http/middleware/auth.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 import { BEARER_PREFIX } from '../../auth/access.ts'
-import type { GuestRateLimiter } from '../../auth/guest-rate-limiter.ts'
+import type { RateLimiter } from '../../auth/rate-limiter.ts'
 import type { Guest, GuestTokens } from '../../auth/guest-tokens.ts'
 import type { guestView } from '../../schemas/guest.ts'
 import type { Middleware } from '../middleware/middleware.ts'
@@ -15,11 +15,11 @@ export interface GuestsRouterDeps {
   /** Undefined if guest login is off. */
   readonly guestTokens?: GuestTokens | undefined
   readonly access: Authenticator
-  readonly guestLimiter: GuestRateLimiter
+  readonly rateLimiter: RateLimiter
 }
 
 export function guestsRouter(
-  { guestTokens, access, guestLimiter }: GuestsRouterDeps,
+  { guestTokens, access, rateLimiter }: GuestsRouterDeps,
   { charge }: Middleware,
 ): Router {
   const router = createRouter()
@@ -35,7 +35,7 @@ export function guestsRouter(
 
       const { authorization } = req.headers
       if (authorization === undefined) {
-        guestLimiter.chargeNewGuest(req.ip ?? '')
+        rateLimiter.chargeNewGuest(req.ip ?? '')
         res.status(201).json(toView(guestTokens.create()))
         return
       }

@@ -3,8 +3,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { createRouter, methodNotAllowed } from '../../../platform/http/express.ts'
 import { logQuietly } from '../../../platform/http/middleware/request-log.ts'
-import { GuestRateLimiter } from '../../auth/guest-rate-limiter.ts'
-import { PlayerRateLimiter } from '../../auth/player-rate-limiter.ts'
+import { RateLimiter } from '../../auth/rate-limiter.ts'
 import type { SpectatorCache } from '../../matches/spectators/spectator-cache.ts'
 import { matchParams } from '../../schemas/match-requests.ts'
 import { spectatorBody } from '../../schemas/spectator.ts'
@@ -31,8 +30,7 @@ export function spectatorsRouter({
   const { allowStrictly, charge } = createMiddleware({
     access,
     loadShedder,
-    rateLimiter: new PlayerRateLimiter(runtime),
-    guestLimiter: new GuestRateLimiter(runtime, log),
+    rateLimiter: new RateLimiter(runtime, log),
   })
   const allowSpectator = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()

@@ -5,7 +5,7 @@ import { createRouter, methodNotAllowed } from '../../../platform/http/express.t
 import { JSON_TYPE } from '../../../platform/http/headers.ts'
 import type { RequestLocals } from '../../../platform/http/locals.ts'
 import { rawBody } from '../../../platform/http/middleware/body.ts'
-import type { GuestRateLimiter } from '../../auth/guest-rate-limiter.ts'
+import type { RateLimiter } from '../../auth/rate-limiter.ts'
 import { guestQuota } from '../middleware/guest-quota.ts'
 import type { StartPort } from '../ports.ts'
 import type { Middleware } from '../middleware/middleware.ts'
@@ -16,7 +16,7 @@ import { detectForwarding, parseStart, type StartMessage } from '../validation/s
 
 export interface StartsRouterDeps extends StartBatchDeps {
   readonly starts: StartPort
-  readonly guestLimiter: GuestRateLimiter
+  readonly rateLimiter: RateLimiter
 }
 
 /**
@@ -56,7 +56,7 @@ export function startsRouter(deps: StartsRouterDeps, { allow, json, shedLoad }: 
 
   /** A forwarded start passes, because its caller is the main server, which has already counted it. */
   async function startWithinLimits(req: Request, locals: RequestLocals): Promise<StartOutcome> {
-    const quota = guestQuota(deps.guestLimiter, 'sessions', locals.caller, req)
+    const quota = guestQuota(deps.rateLimiter, 'sessions', locals.caller, req)
     quota.charge()
 
     let outcome: StartOutcome | undefined

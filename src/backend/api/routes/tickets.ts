@@ -6,7 +6,7 @@ import { createRouter, methodNotAllowed, sendJson } from '../../../platform/http
 import { parseJsonObject } from '../../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
-import type { GuestRateLimiter } from '../../auth/guest-rate-limiter.ts'
+import type { RateLimiter } from '../../auth/rate-limiter.ts'
 import type { LobbyService } from '../../matchmaking/lobby-service.ts'
 import { lobbyNotFound } from '../../matches/lobbies/lobby.ts'
 import type { Invitation } from '../../matches/lobbies/rematch.ts'
@@ -37,12 +37,12 @@ export interface TicketsRouterDeps {
   readonly tickets: Pick<TicketService, 'create' | 'get' | 'find' | 'cancel'>
   readonly lobbies: Pick<LobbyService, 'find' | 'findInvitation'>
   readonly viewer: MatchViewer
-  readonly guestLimiter: GuestRateLimiter
+  readonly rateLimiter: RateLimiter
 }
 
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
 export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): Router {
-  const { queues, tickets, lobbies, viewer, guestLimiter } = deps
+  const { queues, tickets, lobbies, viewer, rateLimiter } = deps
   const { allowStrictly, jsonBytes, shedLoad } = middleware
   const allow = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()
@@ -77,7 +77,7 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
       const request = { ...toTicketRequest(body, userId, queue), isProfileLocked }
       const command = { userId, number: body.number, request, isFromBackend }
 
-      const quota = guestQuota(guestLimiter, 'tickets', caller, req)
+      const quota = guestQuota(rateLimiter, 'tickets', caller, req)
       const state = await tickets.create(command, context, quota.charge).catch((error: unknown) => {
         quota.refund()
         throw error

@@ -1,5 +1,5 @@
 import { Access } from '../../../../src/backend/auth/access.ts'
-import { GuestRateLimiter } from '../../../../src/backend/auth/guest-rate-limiter.ts'
+import { RateLimiter } from '../../../../src/backend/auth/rate-limiter.ts'
 import { loadConfig } from '../../../../src/backend/config/server-config.ts'
 import { openAccess } from '../../../../src/backend/startup/open-access.ts'
 import { Lifecycle } from '../../../../src/base/lifecycle.ts'
@@ -28,7 +28,7 @@ export async function guestServer(environment: Record<string, string> = {}, day 
 
   const credentials = clusterCredentials()
   const access = new Access({ credentials, clock: runtime, region: 'main', ...(players && { players }) })
-  const guestLimiter = new GuestRateLimiter(runtime, log)
-  const server = fixture('main', { access, guestTokens, guestLimiter, trustedProxies: config.trustedProxies })
-  return { ...server, guestLimiter }
+  const rateLimiter = new RateLimiter(runtime, log)
+  const server = fixture('main', { access, guestTokens, rateLimiter, trustedProxies: config.trustedProxies })
+  return { ...server, rateLimiter }
 }

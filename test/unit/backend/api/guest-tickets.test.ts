@@ -10,7 +10,7 @@ function serverWithOneTicketLeft() {
   const server = matchServer()
   const neighbor = { kind: 'player', expiresAtMs: Infinity, guestNetwork: '127.0.0.1' } as const
   for (let count = 1; count < 1_200; count++)
-    server.appDeps.guestLimiter.chargeStored('tickets', { ...neighbor, userId: `guest-${count}` })
+    server.appDeps.rateLimiter.chargeStored('tickets', { ...neighbor, userId: `guest-${count}` })
   return server
 }
 

@@ -8,6 +8,7 @@ import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
 import { bearer, type Fixture, fixture, JSON_HEADERS, post } from '../../../support/backend/api-fixture.ts'
 import { guestServer, KEY, OTHER_KEY } from './guest-fixture.ts'
 import { ALICE, GAME_SERVER, OPERATOR, playerToken } from '../../../support/backend/match-fixture.ts'
+import { chargeNetwork } from '../../../support/backend/rate-limits.ts'
 
 const logIn = ({ app }: Fixture, token?: string) => supertest(app).post('/game/guests').set(bearer(token))
 
@@ -115,7 +116,7 @@ describe('the limits of guest login', () => {
     const server = await guestServer({ TRUST_PROXY: '1' })
     const [{ body: ann }, { body: bob }] = [await logIn(server), await logIn(server)]
     const school = '203.0.113.1'
-    server.guestLimiter.charge({ kind: 'player', userId: 'eve', expiresAtMs: 0, guestNetwork: school }, 9_895)
+    chargeNetwork(server.rateLimiter, school, 9_895)
 
     expect(await flood(server, () => ({ ...from(school), ...bearer(ann.token) }))).toBe(100)
     expect(await flood(server, () => ({ ...from(school), ...bearer(bob.token) }))).toBe(5)

@@ -98,6 +98,6 @@ it('[LOBBY-764] a rematch counts against the quota of guests', async () => {
   const { send, appDeps, rematch } = await finishMatch()
   const neighbor = { kind: 'player', expiresAtMs: Infinity, guestNetwork: '127.0.0.1' } as const
   for (let count = 0; count < 1_200; count++)
-    appDeps.guestLimiter.chargeStored('tickets', { ...neighbor, userId: `guest-${count}` })
+    appDeps.rateLimiter.chargeStored('tickets', { ...neighbor, userId: `guest-${count}` })
   await send(guestToken('alice'), ticketOf('alice'), rematch).expect(429, /at this address/)
 })

@@ -1,20 +1,21 @@
 import { expect, it } from '@jest/globals'
-import { GuestRateLimiter } from '../../../../src/backend/auth/guest-rate-limiter.ts'
+import { RateLimiter } from '../../../../src/backend/auth/rate-limiter.ts'
 import { MAX_SOCKETS_PER_PLAYER } from '../../../../src/backend/live/player-sockets.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
 import { createFeeds, OPERATOR, USER } from '../../../support/backend/feeds-fixture.ts'
+import { chargeNetwork } from '../../../support/backend/rate-limits.ts'
 
 const identify = (userId: string, guestNetwork = '') =>
   ({ kind: 'player', userId, expiresAtMs: Infinity, guestNetwork }) as const
 const LIMITED = { code: 4429, reason: expect.stringContaining('at this address') }
 
 async function guestFeeds(allowsGuests = true) {
-  const guestLimiter = new GuestRateLimiter({ monotonicNowMs: () => 0 }, silentLogger)
+  const rateLimiter = new RateLimiter({ monotonicNowMs: () => 0 }, silentLogger)
   const { connect, advance, feeds, sessionId, withTimeout } = await createFeeds({
     identify,
     allowsGuests,
-    guestLimiter,
+    rateLimiter,
     maxFeeds: 8,
   })
   const connectFrom = async (address: string) => {
@@ -33,7 +34,7 @@ async function guestFeeds(allowsGuests = true) {
         address,
       ),
     )
-  return { admitFrom, guestLimiter, connect, connectFrom, advance }
+  return { admitFrom, rateLimiter, connect, connectFrom, advance }
 }
 
 it('[ACC-666] gives one address a quarter of the sockets, and keeps the open ones', async () => {
@@ -62,9 +63,9 @@ it('[ACC-666] evicts sockets that began to close while their tokens were checked
 })
 
 it('[ACC-666] counts messages and new sockets against the address', async () => {
-  const { connectFrom, guestLimiter } = await guestFeeds()
+  const { connectFrom, rateLimiter } = await guestFeeds()
   const client = await connectFrom('school')
-  guestLimiter.charge(identify('bob', 'school'), 9_999)
+  chargeNetwork(rateLimiter, 'school', 9_999)
 
   client.say({ type: 'ping' })
   expect(client.closed).toEqual(LIMITED)

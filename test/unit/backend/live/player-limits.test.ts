@@ -1,7 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { PlayerRateLimiter } from '../../../../src/backend/auth/player-rate-limiter.ts'
+import { RateLimiter } from '../../../../src/backend/auth/rate-limiter.ts'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { type Client, createFeeds, USER } from '../../../support/backend/feeds-fixture.ts'
+import { tryCharge } from '../../../support/backend/rate-limits.ts'
 
 const OPERATOR = { kind: 'operator', name: 'ann', readOnly: false } as const
 const GAME_SERVER = { kind: 'game-server', name: 'arena' } as const
@@ -87,9 +89,9 @@ describe('the rate limit of one player', () => {
 
   it('[HTTP-45] allows a burst of 100 units and then 50 per second, regardless of other players', async () => {
     const { runtime, advance } = manualRuntime()
-    const limiter = new PlayerRateLimiter(runtime)
+    const limiter = new RateLimiter(runtime, silentLogger)
     const drain = (userId: string) =>
-      Array.from({ length: 200 }).filter(() => limiter.tryCharge(userId, 1)).length
+      Array.from({ length: 200 }).filter(() => tryCharge(limiter, identify(userId), 1)).length
     expect([drain('ann'), drain('bob')]).toEqual([100, 100])
     await advance(1_000)
     expect(drain('ann')).toBe(50)

@@ -83,7 +83,7 @@ describe('the API of an asynchronous queue', () => {
     const { send, appDeps } = await dailyServer()
     const neighbor = { kind: 'player', expiresAtMs: Infinity, guestNetwork: '127.0.0.1' } as const
     for (let count = 1; count < 1_200; count++)
-      appDeps.guestLimiter.chargeStored('tickets', { ...neighbor, userId: `guest-${count}` })
+      appDeps.rateLimiter.chargeStored('tickets', { ...neighbor, userId: `guest-${count}` })
 
     const createLobby = () => send(guestToken('ann'), 'PUT /game/players/ann/ticket', LOBBY)
     await createLobby().expect(201)

@@ -1,14 +1,15 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { GuestRateLimiter } from '../../../../src/backend/auth/guest-rate-limiter.ts'
+import { RateLimiter } from '../../../../src/backend/auth/rate-limiter.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { clientNetwork } from '../../../../src/platform/http/client-network.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
+import { chargeNetwork, tryCharge } from '../../../support/backend/rate-limits.ts'
 
 const LIMITED = 'too many new guests'
 
-function exhaustedBy(address: string, monotonicNowMs = () => 0): GuestRateLimiter {
-  const limiter = new GuestRateLimiter({ monotonicNowMs }, silentLogger)
+function exhaustedBy(address: string, monotonicNowMs = () => 0): RateLimiter {
+  const limiter = new RateLimiter({ monotonicNowMs }, silentLogger)
   for (let count = 0; count < 300; count++) limiter.chargeNewGuest(address)
   return limiter
 }
@@ -72,17 +73,17 @@ describe('the guests at one address', () => {
   function createLimiter() {
     const clock = { nowMs: 0, monotonicNowMs: () => clock.nowMs }
     const { log, lines } = recordingLogger()
-    return { limiter: new GuestRateLimiter(clock, log), clock, lines }
+    return { limiter: new RateLimiter(clock, log), clock, lines }
   }
 
   it('[ACC-666] can be 300 players who arrive, play and reconnect at once', () => {
     const { limiter, clock } = createLimiter()
     const connectAll = () =>
-      school.every((one) => limiter.tryCharge(one, 30) && limiter.tryAddSocket(one, 2_400))
+      school.every((one) => tryCharge(limiter, one, 30) && limiter.tryAddSocket(one, 2_400))
     expect(connectAll()).toBe(true)
 
     for (clock.nowMs = 1_000; clock.nowMs <= 60_000; clock.nowMs += 1_000)
-      expect(school.every((one) => limiter.tryCharge(one, 2) && limiter.tryCharge(one, 2))).toBe(true)
+      expect(school.every((one) => tryCharge(limiter, one, 2) && tryCharge(limiter, one, 2))).toBe(true)
     expect(connectAll()).toBe(true)
   })
 
@@ -111,13 +112,14 @@ describe('the guests at one address', () => {
     limiter.removeSocket(guest(2))
     limiter.tryAddSocket(guest(3), 100)
 
-    limiter.charge(guest(0), 10_000)
-    expect([1, 1, 2, 3].map((id) => limiter.tryCharge(guest(id), 2))).toEqual([true, false, false, false])
+    chargeNetwork(limiter, 'school', 10_000)
+    expect([1, 1, 2, 3].map((id) => tryCharge(limiter, guest(id), 2))).toEqual([true, false, false, false])
   })
 
   it('[ACC-666] cause one warning per minute, which mentions TRUST_PROXY', () => {
     const { limiter, clock, lines } = createLimiter()
-    for (; clock.nowMs <= 60_000; clock.nowMs += 10_000) for (const one of school) limiter.tryCharge(one, 100)
+    for (; clock.nowMs <= 60_000; clock.nowMs += 10_000)
+      for (const one of school) tryCharge(limiter, one, 100)
     expect(lines).toEqual([expect.stringContaining('TRUST_PROXY'), expect.stringContaining('school')])
   })
 })

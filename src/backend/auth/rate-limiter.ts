@@ -6,6 +6,10 @@ import { clientNetwork } from '../../platform/http/client-network.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { ClientSocket } from '../../platform/http/sockets.ts'
 
+/** An ordinary request or WebSocket message costs one unit. A game client needs a few units per second. */
+export const UNITS_PER_SECOND = 50
+export const PLAYER_REQUESTS = { burstUnits: 100, msPerUnit: 1_000 / UNITS_PER_SECOND }
+
 // The limits per address fit a school of 300 players who all arrive or reconnect at once.
 export const NEW_GUESTS = { burstUnits: 300, msPerUnit: 3_000, maxKeys: 10_000 }
 export const REQUESTS = { burstUnits: 10_000, msPerUnit: 1 }
@@ -33,16 +37,28 @@ export const RESERVE = { burstUnits: 30, msPerUnit: 500 }
 
 const WARNING_INTERVAL_MS = 60_000
 
-export const TOO_MANY_GUEST_REQUESTS = 'too many requests from guests at this address; try again later'
+const RATE_LIMIT_EXCEEDED = `rate limit exceeded: each player is limited to ${UNITS_PER_SECOND} requests or messages per second; expensive requests count extra`
+const TOO_MANY_GUEST_REQUESTS = 'too many requests from guests at this address; try again later'
 export const TOO_MANY_GUEST_SOCKETS = 'too many connections from guests at this address; try again later'
 
+/** Returns the extra rate limit units charged for parsing a body or message of this length. */
+export function parsingCost(length: number): number {
+  return Math.floor(length / 1024)
+}
+
+/** Returns the extra rate limit units charged for reading this many players or sessions from the store. */
+export function readingCost(rows: number): number {
+  return Math.floor(rows / 5)
+}
+
 /**
- * The limits that all guests at one address share on this server. Guests are free, so the limits per player do not
- * restrain them. Other authenticated callers pass every check.
+ * This server's limits for each player, and for all guests at one address. Guests are free, so the limits per player do
+ * not restrain them. Game servers and operators pass every check.
  */
-export class GuestRateLimiter {
+export class RateLimiter {
   readonly #clock: Pick<Runtime, 'monotonicNowMs'>
   readonly #log: Logger
+  readonly #players: TokenBuckets
   readonly #newGuests: TokenBuckets
   readonly #stored: Record<StoredKind, { perNetwork: TokenBuckets; perGuest: TokenBuckets }>
   readonly #requests: TokenBuckets
@@ -56,6 +72,7 @@ export class GuestRateLimiter {
   constructor(clock: Pick<Runtime, 'monotonicNowMs'>, log: Logger) {
     this.#clock = clock
     this.#log = log
+    this.#players = new TokenBuckets(clock, PLAYER_REQUESTS)
     this.#newGuests = new TokenBuckets(clock, NEW_GUESTS)
     this.#requests = new TokenBuckets(clock, REQUESTS)
     this.#reserves = new TokenBuckets(clock, RESERVE)
@@ -76,21 +93,18 @@ export class GuestRateLimiter {
     throw rateLimited('too many new guests from this address; try again later', NEW_GUESTS)
   }
 
-  /** Counts a request or a message. Check the player's own limit first, so that one guest cannot drain the budget. */
-  tryCharge(caller: Caller, units: number): boolean {
-    if (!isGuest(caller) || units === 0) return true
+  /** Counts a request or a message, or throws `rate_limited`. A socket without a token passes its session's player. */
+  charge(caller: Caller, units: number, userId = caller.kind === 'player' ? caller.userId : undefined): void {
+    if (userId === undefined || units === 0) return
+    // The player's own budget comes first, so that one guest cannot drain that of the address.
+    if (!this.#players.tryCharge(userId, units)) throw rateLimited(RATE_LIMIT_EXCEEDED, PLAYER_REQUESTS)
 
-    const { userId, guestNetwork } = caller
-    if (this.#socketsByGuest.has(userId) && this.#reserves.tryCharge(userId, units)) return true
-    if (this.#requests.tryCharge(guestNetwork, units)) return true
+    if (!isGuest(caller)) return
+    if (this.#socketsByGuest.has(userId) && this.#reserves.tryCharge(userId, units)) return
+    if (this.#requests.tryCharge(caller.guestNetwork, units)) return
 
-    this.#warn('requests', guestNetwork)
-    return false
-  }
-
-  /** Like `tryCharge`, but throws `rate_limited`. */
-  charge(caller: Caller, units: number): void {
-    if (!this.tryCharge(caller, units)) throw rateLimited(TOO_MANY_GUEST_REQUESTS, REQUESTS)
+    this.#warn('requests', caller.guestNetwork)
+    throw rateLimited(TOO_MANY_GUEST_REQUESTS, REQUESTS)
   }
 
   /** Counts one new session or ticket, or throws `rate_limited`. */
