@@ -11,7 +11,6 @@ export type Transport = 'HTTP' | 'WebSocket'
 
 const GAMES = 50
 const MOVES_PER_GUEST = 12
-/** The server allows five moves in flight per socket. */
 const SOCKETS_PER_GUEST = 3
 
 const url: string = workerData

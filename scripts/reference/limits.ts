@@ -13,7 +13,6 @@ import { MAX_TOKENS } from '../../src/backend/auth/token-list.ts'
 import { MAX_QUEUES } from '../../src/backend/config/queue-file.ts'
 import { MAX_CONSOLES } from '../../src/backend/console/console-feeds.ts'
 import { MAX_MESSAGES_PER_SECOND, PLAYERS_BYTES_PER_TICK } from '../../src/backend/live/feed.ts'
-import { MAX_MOVES_IN_FLIGHT } from '../../src/backend/live/player-feed.ts'
 import { MAX_SOCKETS_PER_PLAYER } from '../../src/backend/live/player-sockets.ts'
 import { MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '../../src/backend/live/protocol.ts'
 import * as asyncMatch from '../../src/backend/matches/async/async-match.ts'
@@ -102,7 +101,6 @@ const SUBJECTS: readonly Subject[] = [
         `${match.MOVES_PER_SECOND} per second`,
         problem('rate_limited'),
       ],
-      ['Unanswered moves on one WebSocket', count(MAX_MOVES_IN_FLIGHT), 'The socket closes with 4429.'],
       ['WebSockets', count(MAX_SOCKETS_PER_PLAYER), 'The oldest closes with 4409.'],
     ],
   },

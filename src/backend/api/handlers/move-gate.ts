@@ -1,4 +1,4 @@
-import type { Runtime } from '../../../base/runtime-port.ts'
+import type { Priority, Runtime } from '../../../base/runtime-port.ts'
 import { TokenBuckets } from '../../../base/token-buckets.ts'
 import type { Caller } from '../../../platform/http/callers.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
@@ -23,22 +23,25 @@ export class MoveGate {
   /** If the move has not waited for the load shedder yet, `apply` receives a function that does. */
   async run<T>(
     caller: Caller,
-    waitForShedder: (skipsBacklog: boolean) => Promise<void>,
+    waitForShedder: (priority: Priority) => Promise<void>,
     apply: (admit?: () => Promise<void>) => Promise<T>,
   ): Promise<T> {
     // The studio's backend moves for many players, so it has no limit.
-    if (caller.kind !== 'player') return apply(() => waitForShedder(true))
+    if (caller.kind !== 'player') return apply(() => waitForShedder('high'))
 
     const { userId } = caller
-    const isAllowed = this.#attempts.tryCharge(userId, 1)
-    if (isAllowed && !this.#movingUserIds.has(userId)) {
-      this.#movingUserIds.add(userId)
-      return apply(() => waitForShedder(true)).finally(() => this.#movingUserIds.delete(userId))
+    if (!this.#attempts.tryCharge(userId, 1)) {
+      // Thousands of immediate responses would delay reading the other players' moves, and in the backlog, they could fill it.
+      await waitForShedder('low')
+      throw new RequestRejectedError('rate_limited', TOO_MANY_MOVES)
     }
 
-    // A rejection waits too, because thousands of immediate responses would delay reading the other players' moves.
-    await waitForShedder(false)
-    if (!isAllowed) throw new RequestRejectedError('rate_limited', TOO_MANY_MOVES)
-    return apply()
+    if (this.#movingUserIds.has(userId)) {
+      await waitForShedder('normal')
+      return apply()
+    }
+
+    this.#movingUserIds.add(userId)
+    return apply(() => waitForShedder('high')).finally(() => this.#movingUserIds.delete(userId))
   }
 }

@@ -1,5 +1,6 @@
 import type { RequestHandler } from 'express'
 import type { z } from 'zod'
+import type { Priority } from '../../../base/runtime-port.ts'
 import { sendJson } from '../../../platform/http/express.ts'
 import type { RequestLocals } from '../../../platform/http/locals.ts'
 import { authorize } from '../../../platform/http/middleware/auth.ts'
@@ -93,7 +94,7 @@ export class Moves {
   /** A move that has to wait in the backlog is parsed afterward, so that a flood costs little until then. */
   #apply(parse: () => ParsedMove, locals: RequestLocals, isDisconnected: () => boolean): Promise<Match> {
     const { matches, loadShedder } = this.#deps
-    const waitForShedder = (skipsBacklog: boolean) => loadShedder.admit(locals, isDisconnected, skipsBacklog)
+    const waitForShedder = (priority: Priority) => loadShedder.admit(locals, isDisconnected, priority)
 
     return this.#gate.run(locals.caller, waitForShedder, async (admit) => {
       const body = parse()

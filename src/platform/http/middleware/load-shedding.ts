@@ -1,6 +1,6 @@
 import type { Request, RequestHandler, Response } from 'express'
 import type { Logger } from '../../../base/logger-port.ts'
-import type { Runtime } from '../../../base/runtime-port.ts'
+import type { Priority, Runtime } from '../../../base/runtime-port.ts'
 import type { RequestLocals } from '../locals.ts'
 import { RequestRejectedError } from '../problems.ts'
 
@@ -67,18 +67,31 @@ export class LoadShedder {
     next()
   }
 
-  /** Resolves when the request may run, and rejects if it is shed. `skipsBacklog` selects a second queue, which advances in every turn. */
-  async admit(locals: RequestLocals, isDisconnected: () => boolean, skipsBacklog = false): Promise<void> {
-    const queue = skipsBacklog ? this.#highPriorityQueue : this.#queue
+  /**
+   * Resolves when the request may run, and rejects if it is shed. A high priority skips the backlog. A request with a low
+   * priority starts only when no other is waiting, and is shed first.
+   */
+  async admit(
+    locals: RequestLocals,
+    isDisconnected: () => boolean,
+    priority: Priority = 'normal',
+  ): Promise<void> {
+    if (priority === 'low') return this.#waitUntilIdle(locals)
+
+    const queue = priority === 'high' ? this.#highPriorityQueue : this.#queue
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
     await (locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(queue, locals))
     if (isDisconnected()) this.#rejectRequest(locals, false)
   }
 
-  /** For reads that start only when no other request is waiting, and that are shed first. */
   readonly lowPriorityMiddleware: RequestHandler = async (_req, res, next) => {
+    await this.#waitUntilIdle(res.locals)
+    next()
+  }
+
+  async #waitUntilIdle(locals: RequestLocals): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#deps
-    if (this.#lowPriorityQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(res.locals)
+    if (this.#lowPriorityQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
 
     const shedAtMs = runtime.monotonicNowMs() + requestTimeoutMs * MAX_LOW_PRIORITY_WAIT_RATIO
     await new Promise<void>((resume) => {
@@ -86,8 +99,7 @@ export class LoadShedder {
       if (!this.#isDraining) void this.#drainQueue()
     })
 
-    if (runtime.monotonicNowMs() >= shedAtMs) this.#rejectRequest(res.locals)
-    next()
+    if (runtime.monotonicNowMs() >= shedAtMs) this.#rejectRequest(locals)
   }
 
   /**

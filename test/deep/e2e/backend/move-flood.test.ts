@@ -12,7 +12,6 @@ import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
 
 const GAMES = 50
 const MOVES_PER_GUEST = 12
-/** The server allows five moves in flight per socket. */
 const SOCKETS_PER_GUEST = 3
 /** Code takes no virtual time, so each event loop turn takes this long. A flood then makes a backlog of two seconds. */
 const TURN_MS = 30

@@ -1,5 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { MoveGate } from '../../../../src/backend/api/handlers/move-gate.ts'
+import type { Priority } from '../../../../src/base/runtime-port.ts'
 import type { Caller } from '../../../../src/platform/http/callers.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 
@@ -11,7 +12,7 @@ function gateWithBacklog() {
   const gate = new MoveGate(runtime)
   const startMs = runtime.monotonicNowMs()
   const elapsedMs = () => runtime.monotonicNowMs() - startMs
-  const admit = (skipsBacklog: boolean) => runtime.sleep(skipsBacklog ? 10 : BACKLOG_MS)
+  const admit = (priority: Priority) => runtime.sleep(priority === 'high' ? 10 : BACKLOG_MS)
 
   function move(userId: string) {
     const caller = { kind: 'player', userId } as Caller
@@ -40,7 +41,7 @@ it("a player's only move enters the queue at once and skips the backlog, even du
   ])
 })
 
-it("a player's further moves and rejections wait in the backlog before their time starts", async () => {
+it("a player's further moves and rejections wait for the backlog before their time starts", async () => {
   const { move, advance } = gateWithBacklog()
   const moves = Promise.all(Array.from({ length: 6 }, () => move('mallory')))
   await advance(BACKLOG_MS)

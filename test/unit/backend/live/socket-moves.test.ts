@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import type { RequestLocals } from '../../../../src/platform/http/locals.ts'
 import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
 import { bearer } from '../../../support/backend/api-fixture.ts'
 import {
@@ -168,15 +169,16 @@ describe('a move on the socket', () => {
     expect(alice.closed).toMatchObject({ code: 4429 })
   })
 
-  it('[LIVE-706] closes the socket if five others are in flight', async () => {
-    const { connect, matchId } = await startMatch()
+  it('[LIVE-706] that exceeds five per second is rejected after the requests that are waiting', async () => {
+    const { connect, matchId, appDeps, advance } = await startMatch()
     const alice = await connect('alice', ALICE)
     const move = { type: 'move', match_id: matchId, state_version: 1, move: 'illegal' }
-    for (let count = 0; count < 5; count++) alice.say({ ...move, update_id: `move ${count}` })
-    expect(alice.closed).toBeUndefined()
+    const countRejections = () => alice.rawMessages.filter((message) => message['retry_after']).length
+    for (let count = 0; count < 90; count++) alice.say({ ...move, update_id: `move ${count}` })
 
-    alice.say({ ...move, update_id: 'one more' })
-    expect(alice.closed).toMatchObject({ code: 4429 })
+    const beforeRequest = appDeps.loadShedder.admit({} as RequestLocals, () => false).then(countRejections)
+    await advance(100)
+    expect([await beforeRequest, countRejections(), alice.closed]).toEqual([0, 85, undefined])
   })
 
   it('[LIVE-706] is dropped if the server reads it together with the close frame', async () => {
