@@ -5,8 +5,8 @@ import type { Match } from './match.ts'
 import type { MatchReadLevel, Players } from './ports.ts'
 import { isCurrentMember, isNonmember } from './roster.ts'
 import { needsCatchUp } from './writes/catch-up.ts'
-import { tooManyQueued } from './writes/limits.ts'
 import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
+import { RowLocks, ticketLock } from './writes/row-locks.ts'
 
 const TICK_MS = 500
 
@@ -19,11 +19,13 @@ export type LocalMatchesDeps = LocalMatchDeps & {
 export class LocalMatches {
   readonly #deps: LocalMatchesDeps
   readonly #matches = new Map<string, LocalMatch>()
-  readonly #screenedUserIds = new Set<string>()
+  /** Separate from the locks of `MatchRows`, whose holders also read matches. */
+  readonly #screenLocks: RowLocks
   #conditions = ''
 
   constructor(deps: LocalMatchesDeps) {
     this.#deps = deps
+    this.#screenLocks = new RowLocks(deps.runtime)
   }
 
   start(): void {
@@ -92,21 +94,17 @@ export class LocalMatches {
 
   /**
    * Keeps players who only know a match's ID out of its queue, where their serial reads would delay the members' moves.
-   * It runs one check at a time for each player, so that a flood cannot fill the store limit.
+   * A player's checks take turns like the requests for a ticket, so that a flood cannot fill the store limit.
    */
   async #screen(matchId: string, userId: string, deadline: Deadline): Promise<boolean> {
     const isListed = (row: Match | undefined) => row && !isNonmember(row, userId)
     if (isListed(this.#matches.get(matchId)?.row)) return true
-    if (this.#screenedUserIds.has(userId)) throw tooManyQueued()
 
-    this.#screenedUserIds.add(userId)
-    try {
+    return this.#screenLocks.take(ticketLock(userId), deadline, async () => {
       if (isListed(await this.open(matchId).read('local', deadline))) return true
       // A local read can miss a new member, but a ticket names its match before the player is seated.
-      return await this.#deps.players.hasTicketFor(userId, matchId, deadline)
-    } finally {
-      this.#screenedUserIds.delete(userId)
-    }
+      return this.#deps.players.hasTicketFor(userId, matchId, deadline)
+    })
   }
 
   /** Each match has its own alarm, so the tick visits them only if the store or another server has changed its state. */

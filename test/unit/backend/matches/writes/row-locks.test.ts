@@ -2,7 +2,7 @@ import { expect, it, jest } from '@jest/globals'
 import { silentLogger } from '../../../../../src/base/logger-port.ts'
 import { manualRuntime } from '../../../../support/manual-runtime.ts'
 import { memoryMatchmaking, testQueues } from '../../../../support/memory-matches.ts'
-import { ALLOCATOR, createCluster } from '../../../../support/backend/match-cluster.ts'
+import { ALLOCATOR, createCluster, player } from '../../../../support/backend/match-cluster.ts'
 import { codesOf, slowStore, times } from './slow-store.ts'
 
 it('[MATCH-243] a flood of one ticket runs one request at a time, and cannot prevent an erasure', async () => {
@@ -107,4 +107,15 @@ it('a ticket waits at most 2 s for a lost write', async () => {
   void codesOf([cluster.put('ann', 1), cluster.put('ann', 1)])
   await cluster.advance(2_050)
   expect(store.writes).toBe(2)
+})
+
+it('[MATCH-243] a stranger’s flood of a match runs one request at a time', async () => {
+  const cluster = createCluster()
+  const match = await cluster.play('ann', 'bob')
+  const store = slowStore(cluster, 20)
+
+  const flood = codesOf(times(95, () => match.get(player('eve'))))
+  await cluster.advance(300)
+  expect(await flood).toEqual([...times(5, () => 'match_not_found'), ...times(90, () => 'rate_limited')])
+  expect(store.mostInFlight).toBe(1)
 })
