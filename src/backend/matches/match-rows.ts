@@ -1,11 +1,14 @@
+import { OverloadedError } from '../../base/errors.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
 import type { LocalMatches } from './local-matches.ts'
 import type { Match } from './match.ts'
 import type { MatchReadLevel, MatchStore, MatchTable } from './ports.ts'
 import { readRow, type RowWrite, tryWriteRow, type Versioned } from './versioned-rows.ts'
-import { backOff, MAX_ATTEMPTS, tooManyConflicts } from './writes/limits.ts'
+import { backOff } from './writes/limits.ts'
 import { type RowLock, RowLocks } from './writes/row-locks.ts'
+
+const MAX_ATTEMPTS = 10
 
 class ConflictError extends Error {}
 
@@ -64,7 +67,9 @@ export class MatchRows {
         if (!(error instanceof ConflictError)) throw error
       }
     }
-    throw tooManyConflicts()
+    throw new OverloadedError(
+      `failed to update a ticket or match after ${MAX_ATTEMPTS} attempts because of concurrent writes`,
+    )
   }
 }
 

@@ -1,4 +1,3 @@
-import { OverloadedError } from '../../../base/errors.ts'
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { MatchRejectedError } from '../errors.ts'
@@ -8,7 +7,6 @@ import { MatchRejectedError } from '../errors.ts'
  * after the store has recovered. Overlapping is safe, because every write is conditional.
  */
 export const MAX_LOCK_MS = 2_000
-export const MAX_ATTEMPTS = 10
 const BACKOFF_STEP_MS = 20
 /** The clients send one change at a time, so they never reach this limit. */
 export const MAX_QUEUED_PER_PLAYER = 5
@@ -36,10 +34,4 @@ export function tooManyQueued(): MatchRejectedError {
 /** The first retry is immediate. */
 export async function backOff(runtime: Runtime, conflicts: number): Promise<void> {
   if (conflicts > 1) await runtime.sleep(between(runtime.random('matches'), 0, conflicts * BACKOFF_STEP_MS))
-}
-
-export function tooManyConflicts(): OverloadedError {
-  return new OverloadedError(
-    `failed to update a ticket or match after ${MAX_ATTEMPTS} attempts because of concurrent writes`,
-  )
 }

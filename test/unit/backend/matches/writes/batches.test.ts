@@ -247,6 +247,16 @@ describe('a queued move', () => {
     expect((await codes).slice(4)).toEqual(['ok', 'rate_limited', 'ok'])
   })
 
+  it('backs off after each conflict, and stops at its deadline', async () => {
+    const { match, faults, advance } = await startMatch(2, 1)
+    const write = (faults.store.compareAndSet = jest.fn(async () => false))
+    const codes = codesOf([match.move('bob', 1)])
+    await advance(5_000)
+
+    expect(await codes).toEqual(['store_unavailable'])
+    expect(write.mock.calls.length).toBeLessThan(40)
+  })
+
   it('does not wait for a serial read', async () => {
     const { match, advance, sendMove, events } = await startMatch()
     void match.get()
