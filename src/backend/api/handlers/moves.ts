@@ -4,7 +4,6 @@ import type { Priority } from '../../../base/runtime-port.ts'
 import { sendJson } from '../../../platform/http/express.ts'
 import type { RequestLocals } from '../../../platform/http/locals.ts'
 import { authorize } from '../../../platform/http/middleware/auth.ts'
-import { tooLarge } from '../../../platform/http/middleware/body.ts'
 import { handleError } from '../../../platform/http/middleware/error-handler.ts'
 import { hasDisconnected, type LoadShedder } from '../../../platform/http/middleware/load-shedding.ts'
 import { openContext, type RequestContextDeps } from '../../../platform/http/middleware/request-context.ts'
@@ -19,7 +18,7 @@ import type { Match } from '../../matches/match.ts'
 import { matchParams, moveMessage, moveRequest } from '../../schemas/match-requests.ts'
 import { type MatchViewer, memberMatchView } from '../../schemas/match-views.ts'
 import { memberId, parseBody } from '../validation/match-request.ts'
-import { MAX_MOVE_BODY_BYTES, problemDetails } from '../middleware/middleware.ts'
+import { problemDetails } from '../middleware/middleware.ts'
 import { MoveGate } from './move-gate.ts'
 import { validate } from '../validation/validate.ts'
 
@@ -77,10 +76,8 @@ export class Moves {
 
     try {
       if (caller.kind !== 'anonymous') authorize(caller, MOVE_ROLES, head.method)
-      const bytes = Buffer.from(text)
-      if (bytes.length > MAX_MOVE_BODY_BYTES) throw tooLarge(MAX_MOVE_BODY_BYTES)
 
-      const parse = () => ({ ...parseBody(moveMessage, bytes), user_id: userId })
+      const parse = () => ({ ...parseBody(moveMessage, Buffer.from(text)), user_id: userId })
       const match = await this.#apply(parse, locals, isClosed)
       finish(200)
       return { match }

@@ -15,7 +15,7 @@ import { MAX_DETAIL_LENGTH, RequestRejectedError } from '../../../platform/http/
 import { isUpgrade } from '../../../platform/http/sockets.ts'
 import { parsingCost, type RateLimiter } from '../../auth/rate-limiter.ts'
 import { MatchRejectedError } from '../../matches/errors.ts'
-import { MAX_MOVE_BYTES, MAX_STATE_BYTES } from '../../matches/match-config.ts'
+import { MAX_STATE_BYTES } from '../../matches/match-config.ts'
 import { TicketRejectedError } from '../../matchmaking/errors.ts'
 import { RegionNotFoundError } from '../../regions/errors.ts'
 import { type MatchViewer, stateView, ticketView } from '../../schemas/match-views.ts'
@@ -26,7 +26,6 @@ import { ActiveSessionExistsError } from '../../sessions/errors.ts'
 export const MAX_BODY_BYTES = 16 * 1024
 /** Large enough for the largest match state, plus the other fields and whitespace. */
 export const MAX_MATCH_BODY_BYTES = MAX_STATE_BYTES + 4 * 1024
-export const MAX_MOVE_BODY_BYTES = MAX_MOVE_BYTES + 4 * 1024
 /**
  * Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded.
  */
@@ -42,8 +41,6 @@ export interface Middleware extends Auth {
   readonly jsonBytes: RequestHandler
   /** Like `jsonBytes`, but with a higher size limit that fits a match's state. */
   readonly matchBytes: RequestHandler
-  /** Like `matchBytes`, but with a lower size limit, because a move is parsed before the load shedder. */
-  readonly moveBytes: RequestHandler
   /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler
   /** Counts expensive work against a player's rate limit. `allow` has already counted one unit for the request. */
@@ -87,7 +84,6 @@ export function createMiddleware({ access, rateLimiter, loadShedder }: Middlewar
       maxBytes: MAX_MATCH_BODY_BYTES,
       onRead: (res, bytes) => charge(res.locals.caller, matchBodyCost(bytes)),
     }),
-    moveBytes: jsonBytes({ ...bodyOptions, maxBytes: MAX_MOVE_BODY_BYTES }),
     shedLoad: loadShedder.middleware,
     charge,
   }

@@ -152,7 +152,7 @@ export function matchesRouter(
 
   router
     .route('/game/matches/:match_id/moves')
-    .post(logQuietly, allowStrictly(...MOVE_ROLES), noQuery, middleware.moveBytes, moves.handleRequest)
+    .post(logQuietly, allowStrictly(...MOVE_ROLES), noQuery, middleware.jsonBytes, moves.handleRequest)
     .all(methodNotAllowed)
 
   router

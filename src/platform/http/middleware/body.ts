@@ -214,6 +214,6 @@ function endedEarly(): RequestRejectedError {
   return new RequestRejectedError('invalid_request', 'the request body is incomplete')
 }
 
-export function tooLarge(maxBytes: number): RequestRejectedError {
+function tooLarge(maxBytes: number): RequestRejectedError {
   return new RequestRejectedError('payload_too_large', `the body must be at most ${maxBytes} bytes long`)
 }

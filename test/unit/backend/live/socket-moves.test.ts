@@ -107,7 +107,7 @@ describe('a move on the socket', () => {
     ['invalid_request', { move: 'x'.repeat(3_000) }],
     ['invalid_request', { state_version: 99 }],
     ['invalid_request', { color: 'red' }],
-    ['payload_too_large', { move: 'x'.repeat(7_000) }],
+    ['invalid_request', { move: 'x'.repeat(7_000) }],
   ])('[LIVE-706] fails with %s like a request, and leaves the socket open (%#)', async (code, fields) => {
     const { connect, post, readEvents } = await startMatch()
     const alice = await connect('alice', ALICE)
