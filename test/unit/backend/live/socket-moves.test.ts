@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import type { RequestLocals } from '../../../../src/platform/http/locals.ts'
 import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
 import { bearer } from '../../../support/backend/api-fixture.ts'
@@ -188,6 +188,16 @@ describe('a move on the socket', () => {
     alice.isOpen = false
     await moved
     expect(await readEvents()).toEqual(['start'])
+  })
+
+  it('[LIVE-706] has a high priority in the store, like a request', async () => {
+    const { connect, post, store } = await startMatch()
+    const alice = await connect('alice', ALICE)
+    const write = jest.spyOn(store, 'compareAndSet')
+
+    await alice.move()
+    await post(BOB).expect(200)
+    expect(write.mock.calls.map((args) => args[4].priority)).toEqual(['high', 'high'])
   })
 
   it('[LIVE-706] fails when its deadline expires', async () => {
