@@ -26,7 +26,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
   describe('conditional writes', () => {
     it('[SIM-10] a new user has no slot and no session', async () => {
       const { userId, sessionId } = newSession()
-      for (const level of ['plain', 'quorum', 'serial'] as const) {
+      for (const level of ['nearest', 'plain', 'quorum', 'serial'] as const) {
         expect(await call((tables) => tables.readSlot(userId, level))).toEqual(EMPTY_SLOT)
         expect(await call((tables) => tables.readUserSessions(userId, [sessionId], level))).toEqual({
           rows: [],

@@ -73,7 +73,9 @@ export function consistencyLevels(
   const atLeastQuorum = usesLocalQuorum(options) ? consistencies.localQuorum : LEVELS[consistency]
   const serial =
     options.serialConsistency === 'LOCAL_SERIAL' ? consistencies.localSerial : consistencies.serial
-  const reads = { plain: atLeastQuorum, quorum: consistencies.quorum, serial }
+  // Unlike LOCAL_ONE, ONE also works while a site's only replica is down.
+  const nearest = usesLocalQuorum(options) ? consistencies.localQuorum : consistencies.one
+  const reads = { nearest, plain: atLeastQuorum, quorum: consistencies.quorum, serial }
   return {
     write: atLeastQuorum,
     global: usesLocalQuorum(options) ? consistencies.quorum : atLeastQuorum,

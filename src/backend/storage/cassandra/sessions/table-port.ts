@@ -65,6 +65,8 @@ export interface TablePort {
 }
 
 /**
+ * A `nearest` read needs no other site, so use it only if a conditional write verifies the result.
+ *
  * A `plain` read may be stale.
  *
  * A `quorum` read sees every acknowledged write, except LOCAL_QUORUM writes from other data centers.
@@ -72,7 +74,7 @@ export interface TablePort {
  *
  * A `serial` read sees every acknowledged conditional write, and completes conditional writes in progress.
  */
-export type ReadLevel = 'plain' | 'quorum' | 'serial'
+export type ReadLevel = 'nearest' | 'plain' | 'quorum' | 'serial'
 
 /**
  * A user's slot is a pointer to the user's one active session.

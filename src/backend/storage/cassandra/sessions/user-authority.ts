@@ -14,7 +14,6 @@ import type { ActiveSession, EndedSession, Session, SessionSettings } from '../.
 import type { Call } from '../connection/call.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { writeOwners } from './session-owners.ts'
-import { SlotPredictor } from './slot-predictor.ts'
 import {
   type AuthorityRow,
   type Decision,
@@ -98,7 +97,6 @@ export class UserAuthority {
   readonly #settings: SessionSettings
   readonly #runtime: Runtime
   readonly #keepAlives: KeepAlives
-  readonly #predictor = new SlotPredictor()
 
   constructor(tables: TablePort, keepAlives: KeepAlives, settings: SessionSettings, runtime: Runtime) {
     this.#tables = tables
@@ -137,7 +135,6 @@ export class UserAuthority {
       const slot = this.#slotChange(session, view.slot, isSerialRead)
       const outcome = await this.#decide({ to, ifVersion: row.session.version, slot }, call)
       if (outcome.kind !== 'applied') continue
-      if (slot.kind === 'free') this.#predictor.recordEnd(userId, sessionId)
       return { row: to, tracked: { ...tracked, session }, didChange: true }
     }
   }
@@ -221,7 +218,6 @@ export class UserAuthority {
       const batch = this.#buildStartDecision(snapshot, session, sessionToEnd, operation)
       const outcome = await this.#decide(batch, call)
       if (outcome.kind === 'applied') {
-        this.#predictor.record(command.userId, snapshot.slot)
         const result = {
           outcome: START_OUTCOMES[kind],
           session,
@@ -302,22 +298,16 @@ export class UserAuthority {
   }
 
   /**
-   * Returns the user's state for a start request's first attempt. A predicted or stale empty slot is safe to use,
+   * Returns the user's state for a start request's first attempt. A stale empty slot is safe to use,
    * because Cassandra rejects the batch if the slot differs. An occupied slot is confirmed with a SERIAL read, because
    * the request may return the existing session without sending a batch. The `allow` policy does not use slots, so it
    * needs no read.
    */
   async #initialSnapshot(command: StartCommand, call: Call): Promise<StartSnapshot> {
-    // Do not predict the slot for an `existingOnly` request. Such a request may finish without a conditional batch, and
-    // only a batch can detect a wrong prediction.
+    // An `existingOnly` request may finish without a conditional batch, and only a batch can detect a stale slot.
     if (command.existingOnly) return this.#readSnapshot(command, undefined, call)
     if (!this.#usesSlot) return NO_SESSIONS
-    // Do not predict with LOCAL_QUORUM. A wrong prediction would cost a round trip between sites, whereas a local read
-    // costs almost nothing.
-    const predictedSlot = !this.#tables.usesLocalQuorum && this.#predictor.predict(command.userId)
-    if (predictedSlot) return { ...NO_SESSIONS, slot: predictedSlot }
-    const slot = await call.read(() => this.#tables.readSlot(command.userId, 'plain'))
-    this.#predictor.record(command.userId, slot)
+    const slot = await call.read(() => this.#tables.readSlot(command.userId, 'nearest'))
     if (slot.activeSessionId === undefined) return { ...NO_SESSIONS, slot }
     return this.#readSnapshot(command, slot.activeSessionId, call)
   }
@@ -334,7 +324,6 @@ export class UserAuthority {
   ): Promise<StartSnapshot> {
     const slot = outcome.kind === 'rejected' ? outcome.slot : undefined
     if (!slot) return this.#readSnapshot(command, undefined, call)
-    this.#predictor.record(command.userId, slot)
     const hasSlotChanged = slot.lastSessionId !== attemptedSlot.lastSessionId
     if (slot.activeSessionId === undefined && hasSlotChanged) return { ...NO_SESSIONS, slot }
     return this.#readSnapshot(command, slot.activeSessionId, call)

@@ -183,7 +183,9 @@ export class SimTables implements TablePort {
   }
 
   #read<T>(name: StatementName, level: ReadLevel, evaluate: (view: ReadView) => T): Promise<T> {
-    return this.#coordinator.read(name, level === 'plain' ? this.#plain : 'QUORUM', evaluate)
+    const nearest = this.usesLocalQuorum ? 'LOCAL_QUORUM' : 'ONE'
+    const levels = { nearest, plain: this.#plain, quorum: 'QUORUM', serial: 'QUORUM' } as const
+    return this.#coordinator.read(name, levels[level], evaluate)
   }
 
   #readUser<T>(

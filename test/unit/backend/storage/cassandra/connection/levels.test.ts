@@ -29,6 +29,13 @@ describe('consistency levels', () => {
       expect(of.read('quorum')).toBe(consistencies.quorum)
     }
   })
+
+  it('a nearest read needs no other site', () => {
+    for (const consistency of CONSISTENCIES) {
+      const level = consistencyLevels({ ...options, consistency }).read('nearest')
+      expect([consistencies.one, consistencies.localQuorum]).toContain(level)
+    }
+  })
 })
 
 describe('[SITE-20] the commit level of conditional writes', () => {

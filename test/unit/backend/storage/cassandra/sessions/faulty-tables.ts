@@ -80,7 +80,7 @@ export class FaultyTables extends MemoryTables {
 
   override async readSlot(userId: string, level: ReadLevel) {
     this.statements.push(`slot ${level}`)
-    return level === 'plain' && this.staleSlot ? this.staleSlot : super.readSlot(userId, level)
+    return level === 'nearest' && this.staleSlot ? this.staleSlot : super.readSlot(userId, level)
   }
 
   override async readUserSessions(userId: string, ids: readonly string[], level: ReadLevel) {
