@@ -1,5 +1,5 @@
 import { assert } from '../../base/errors.ts'
-import { RegionFullError } from './errors.ts'
+import { ActiveSessionExistsError, RegionFullError } from './errors.ts'
 import {
   type ActiveSession,
   type EndedSession,
@@ -55,22 +55,29 @@ export interface StartState {
   readonly active: TrackedSession<ActiveSession> | undefined
 }
 
-type StartDecision =
+export type StartDecision =
   /** `sessionToEnd` is the user's previous session. If it is set, the same atomic write must end that session. */
-  | { readonly kind: 'create'; readonly session: ActiveSession; readonly sessionToEnd?: EndedSession }
+  | { readonly kind: 'create'; readonly session: Session; readonly sessionToEnd?: EndedSession | undefined }
   | { readonly kind: 'repeat'; readonly session: Session }
   /** The request is a retry, but its session has expired and must be marked as ended. */
   | { readonly kind: 'expire'; readonly session: EndedSession }
   | { readonly kind: 'resume'; readonly session: ActiveSession }
   | { readonly kind: 'reject'; readonly session: ActiveSession }
 
-/** Maps each successful result of `decideStart` to the outcome that the caller sees. */
-export const START_OUTCOMES = {
-  create: 'created',
-  repeat: 'repeated',
-  expire: 'repeated',
-  resume: 'resumed',
-} as const
+export interface StartResult {
+  readonly outcome: 'created' | 'repeated' | 'resumed'
+  readonly session: Session
+  /** The user's previous session. Set only if this request replaced that session or found that it had expired. */
+  readonly ended?: EndedSession
+}
+
+/** Returns what the caller sees once the decision is stored. Throws if the session policy rejects the request. */
+export function toStartResult(decision: StartDecision): StartResult {
+  const { kind, session } = decision
+  if (kind === 'reject') throw new ActiveSessionExistsError(session)
+  if (kind !== 'create') return { outcome: kind === 'resume' ? 'resumed' : 'repeated', session }
+  return { outcome: 'created', session, ...(decision.sessionToEnd && { ended: decision.sessionToEnd }) }
+}
 
 /**
  * Decides the outcome of a start request. Retries are detected before the session policy is applied. A retry therefore
@@ -102,7 +109,7 @@ export function decideStart(
   return { kind: settings.policy, session: active.session }
 }
 
-function newSession({ sessionId, userId, region, nowMs, existingOnly }: StartCommand): ActiveSession {
+export function newSession({ sessionId, userId, region, nowMs, existingOnly }: StartCommand): ActiveSession {
   if (existingOnly) throw new RegionFullError(region)
   return { sessionId, userId, region, startedAtMs: nowMs, status: 'active', epoch: 0, version: 1 }
 }

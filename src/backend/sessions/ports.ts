@@ -1,13 +1,6 @@
 import type { Deadline } from '../../base/runtime-port.ts'
-import type { RelocationCommand, StartCommand } from './decide.ts'
+import type { RelocationCommand, StartCommand, StartResult } from './decide.ts'
 import type { ActiveSession, EndedSession, Relocation, Session, SessionStatus } from './session.ts'
-
-export interface StartResult {
-  readonly outcome: 'created' | 'repeated' | 'resumed'
-  readonly session: Session
-  /** The user's previous session. Set only if this request replaced that session or found that it had expired. */
-  readonly ended?: EndedSession
-}
 
 export interface ExitResult {
   /** 'ended' if this call ended the session, or 'repeated' if the session had already exited or expired. */

@@ -12,27 +12,10 @@ import {
   type RelocationCommand,
   ownedBy,
   type TrackedSession,
-  START_OUTCOMES,
-  type StartCommand,
-} from '../../sessions/decide.ts'
-import { ActiveSessionExistsError } from '../../sessions/errors.ts'
+  toStartResult,
+  type StartCommand, type StartResult } from '../../sessions/decide.ts'
 import { StoreUnavailableError } from '../errors.ts'
-import {
-  type ActiveSessionsQuery,
-  type ExitResult,
-  type ExpiryQuery,
-  type ExpiryStep,
-  type KeepAliveResult,
-  type RelocationResult,
-  type RetentionQuery,
-  type RetentionStep,
-  type SessionPage,
-  DEFAULT_POLICY,
-  type StartResult,
-  type StorePolicy,
-  type StoreEvents,
-  type UserSessionsQuery,
-} from '../../sessions/ports.ts'
+import { type ActiveSessionsQuery, type ExitResult, type ExpiryQuery, type ExpiryStep, type KeepAliveResult, type RelocationResult, type RetentionQuery, type RetentionStep, type SessionPage, DEFAULT_POLICY, type StorePolicy, type StoreEvents, type UserSessionsQuery } from '../../sessions/ports.ts'
 import {
   type ActiveSession,
   describeSettings,
@@ -151,12 +134,10 @@ class EmbeddedSessionStore implements OpenedStore {
       this.#ensureSameSettings()
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
       const decision = decideStart(this.#tables.readStartState(command), command, expiryNowMs, this.#settings)
-      if (decision.kind === 'reject') throw new ActiveSessionExistsError(decision.session)
-      const { kind, session } = decision
-      if (kind === 'expire') return this.#expiryDecision({ outcome: 'repeated', session }, session)
-      if (kind !== 'create') return { value: { outcome: START_OUTCOMES[kind], session } }
-      const { sessionToEnd: ended } = decision
-      const value = { outcome: 'created', session, ...(ended && { ended }) } as const
+      const value = toStartResult(decision)
+      if (decision.kind === 'expire') return this.#expiryDecision(value, decision.session)
+      if (decision.kind !== 'create') return { value }
+      const { session, ended } = value
       return {
         value,
         ...(ended?.status === 'expired' && { expired: ended }),
@@ -166,12 +147,7 @@ class EmbeddedSessionStore implements OpenedStore {
         },
       }
     }
-    // A retried or conflicting request may need no write, so evaluate it outside a transaction first.
-    const hasActive = this.#read('the start', deadline, () => this.#tables.isSlotTaken(command.userId))
-    const mayChangeNothing = command.mayRepeat || command.existingOnly || hasActive
-    return mayChangeNothing
-      ? this.#decide('the start', deadline, decide)
-      : this.#submit('the start', deadline, decide)
+    return this.#decide('the start', deadline, decide)
   }
 
   async exit(
@@ -401,11 +377,9 @@ class EmbeddedSessionStore implements OpenedStore {
    * `decide` runs again inside a transaction.
    */
   async #decide<T>(operationName: string, deadline: Deadline, decide: () => SessionDecision<T>): Promise<T> {
-    const { write, value } = this.#read(operationName, deadline, decide)
-    return write ? this.#submit(operationName, deadline, decide) : value
-  }
+    const preview = this.#read(operationName, deadline, decide)
+    if (!preview.write) return preview.value
 
-  async #submit<T>(operationName: string, deadline: Deadline, decide: () => SessionDecision<T>): Promise<T> {
     const { value, expired } = await this.#commits.submit(operationName, deadline, decide)
     if (expired) this.#events.sessionExpired(expired)
     return value

@@ -118,10 +118,6 @@ export class SessionTables {
     return { requested, active }
   }
 
-  isSlotTaken(userId: string): boolean {
-    return this.#environment.tables.users.doesExist(ownerKey(userId))
-  }
-
   countActive(region: string): number {
     return this.#readCount(region) ?? this.#recount(region)
   }

@@ -9,27 +9,9 @@ import {
   expiresAtMs,
   type RelocationCommand,
   type TrackedSession,
-  type StartCommand,
-} from '../../../sessions/decide.ts'
+  type StartCommand, type StartResult } from '../../../sessions/decide.ts'
 import { StoreUnavailableError } from '../../errors.ts'
-import {
-  type AcknowledgedSession,
-  type ActiveSessionsQuery,
-  type ExitResult,
-  type ExpiryQuery,
-  type ExpiryStep,
-  type KeepAliveResult,
-  type RelocationResult,
-  type RetentionQuery,
-  type RetentionStep,
-  type SessionPage,
-  type SessionStore,
-  DEFAULT_POLICY,
-  type StartResult,
-  type StorePolicy,
-  type StoreEvents,
-  type UserSessionsQuery,
-} from '../../../sessions/ports.ts'
+import { type AcknowledgedSession, type ActiveSessionsQuery, type ExitResult, type ExpiryQuery, type ExpiryStep, type KeepAliveResult, type RelocationResult, type RetentionQuery, type RetentionStep, type SessionPage, type SessionStore, DEFAULT_POLICY, type StorePolicy, type StoreEvents, type UserSessionsQuery } from '../../../sessions/ports.ts'
 import {
   type ActiveSession,
   isUserId,
@@ -115,16 +97,12 @@ export class SessionRepository implements SessionStore {
       sessionSettings,
       runtime,
       authority: this.#authority,
+      keepAlives: this.#keepAlives,
       derived: this.#derived,
       deleter: this.#deleter,
     }
     this.#repair = new Repair({ ...shared, log })
-    this.#resolver = new SessionResolver({
-      ...shared,
-      keepAlives: this.#keepAlives,
-      repair: this.#repair,
-      events,
-    })
+    this.#resolver = new SessionResolver({ ...shared, repair: this.#repair, events })
     this.#starter = new SessionStarter({ ...shared, resolver: this.#resolver, queue: this.#queue })
     this.#settingsWatcher = readSettings && new SettingsWatcher(sessionSettings, readSettings, runtime, log)
     const check = (row: AuthorityRow, call: Call) =>

@@ -1,31 +1,10 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { Runtime } from '../../../../base/runtime-port.ts'
-import {
-  decideStart,
-  isActive,
-  type TrackedSession,
-  START_OUTCOMES,
-  type StartCommand,
-  type StartState,
-} from '../../../sessions/decide.ts'
-import { ActiveSessionExistsError } from '../../../sessions/errors.ts'
-import type { StartResult } from '../../../sessions/ports.ts'
-import type { ActiveSession, EndedSession, Session, SessionSettings } from '../../../sessions/session.ts'
+import { isActive, type TrackedSession } from '../../../sessions/decide.ts'
+import type { Session, SessionSettings } from '../../../sessions/session.ts'
 import type { Call } from '../connection/call.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { writeOwners } from './session-owners.ts'
-import {
-  type AuthorityRow,
-  type Decision,
-  type DecisionOutcome,
-  EMPTY_SLOT,
-  type PublicRow,
-  type ReadLevel,
-  type Slot,
-  type SlotChange,
-  type TablePort,
-  type UserView,
-} from './table-port.ts'
+import type { AuthorityRow, Decision, DecisionOutcome, PublicRow, ReadLevel, Slot, SlotChange, TablePort, UserView } from './table-port.ts'
 
 /** A session's current state. `didChange` is true if this call ended the session or changed its region. */
 export interface ResolvedSession {
@@ -59,30 +38,6 @@ interface ResolveRequest {
   readonly requireLatest?: boolean
   readonly earlier?: EarlierRead | undefined
 }
-
-export interface StartChanges {
-  readonly result: StartResult
-  /** The sessions that this call created or ended. The caller must write their derived rows. */
-  readonly changedSessions: readonly Session[]
-}
-
-/**
- * The user's state before a session starts. If `slot` changes after this snapshot, the conditional batch that creates
- * the session fails.
- */
-interface StartSnapshot {
-  /** The row with the requested session ID, or undefined if no such row exists. */
-  readonly requested: AuthorityRow | undefined
-  /** The row of the session that `slot` points to, or undefined if there is no such active session. */
-  readonly active: (AuthorityRow & { readonly session: ActiveSession }) | undefined
-  readonly slot: Slot
-}
-
-/**
- * An optimistic snapshot, which assumes that the user has no sessions. If the user does have a session, Cassandra
- * rejects the conditional batch.
- */
-const NO_SESSIONS: StartSnapshot = { requested: undefined, active: undefined, slot: EMPTY_SLOT }
 
 /**
  * Changes a user's sessions in `user_sessions`, the source of truth. Each change is one conditional batch on the user's
@@ -133,7 +88,7 @@ export class UserAuthority {
       }
       const to = { ...row, session, endedBy: operation }
       const slot = this.#slotChange(session, view.slot, isSerialRead)
-      const outcome = await this.#decide({ to, ifVersion: row.session.version, slot }, call)
+      const outcome = await this.commit({ to, ifVersion: row.session.version, slot }, call)
       if (outcome.kind !== 'applied') continue
       return { row: to, tracked: { ...tracked, session }, didChange: true }
     }
@@ -172,12 +127,12 @@ export class UserAuthority {
       version: Math.max(version + 1, minOverwritingVersion, conflicting.version + 1),
     }
     const decision = { to: { ...row, session }, ifVersion: version, slot: { kind: 'keep' } } as const
-    const outcome = await this.#decide(decision, call)
+    const outcome = await this.commit(decision, call)
     return outcome.kind === 'applied' ? session : undefined
   }
 
   /** Sends a conditional batch. The owner rows are written in parallel, so they add no latency. */
-  async #decide(decision: Decision, call: Call): Promise<DecisionOutcome> {
+  async commit(decision: Decision, call: Call): Promise<DecisionOutcome> {
     const sessions = [decision.to, decision.sessionToEnd].flatMap((row) => row?.session ?? [])
     const [outcome] = await Promise.all([
       call.decide(() => this.#tables.decide(decision)),
@@ -191,178 +146,6 @@ export class UserAuthority {
   #readUserView(userId: string, sessionId: string, level: ReadLevel, call: Call): Promise<UserView> {
     return call.read(() => this.#tables.readUserSessions(userId, [sessionId], level))
   }
-
-  /** Creates a session, unless the session policy rejects the request or returns an existing session. */
-  async start(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartChanges> {
-    const operation = this.#runtime.newId()
-    const maybeEndedIds = new Set<string>()
-    let snapshot = await this.#initialSnapshot(command, call)
-    let startState: StartState | undefined
-    for (;;) {
-      const { requested } = snapshot
-      if (requested?.startedBy === operation)
-        return await this.#recoverStart(requested, operation, maybeEndedIds, call)
-      startState ??= await this.#withKeepAlives(snapshot, expiryNowMs, call)
-      const decision = decideStart(startState, command, expiryNowMs, this.#settings)
-      const { kind, session } = decision
-      if (kind === 'reject') throw new ActiveSessionExistsError(session)
-      if (kind === 'repeat' || kind === 'resume') {
-        const didChange = kind === 'repeat' && requested?.endedBy === operation
-        return {
-          result: { outcome: START_OUTCOMES[kind], session },
-          changedSessions: didChange ? [session] : [],
-        }
-      }
-      const sessionToEnd = kind === 'create' ? decision.sessionToEnd : undefined
-      if (sessionToEnd) maybeEndedIds.add(sessionToEnd.sessionId)
-      const batch = this.#buildStartDecision(snapshot, session, sessionToEnd, operation)
-      const outcome = await this.#decide(batch, call)
-      if (outcome.kind === 'applied') {
-        const result = {
-          outcome: START_OUTCOMES[kind],
-          session,
-          ...(sessionToEnd && { ended: sessionToEnd }),
-        }
-        return { result, changedSessions: sessionToEnd ? [session, sessionToEnd] : [session] }
-      }
-      const next = await this.#nextSnapshot(command, snapshot, outcome, call)
-      // Until the snapshot changes, the batch can still be applied, so a late keep-alive must not change the decision.
-      if (!isDeepStrictEqual(next, snapshot)) startState = undefined
-      snapshot = next
-    }
-  }
-
-  #buildStartDecision(
-    snapshot: StartSnapshot,
-    session: Session,
-    sessionToEnd: EndedSession | undefined,
-    operation: string,
-  ): Decision {
-    const { requested, active, slot } = snapshot
-    if (requested) {
-      const holdsSlot = slot.activeSessionId === session.sessionId
-      return {
-        to: { ...requested, session, endedBy: operation },
-        ifVersion: requested.session.version,
-        slot: { kind: holdsSlot ? 'free' : 'keep' },
-      }
-    }
-    return {
-      to: { session, startedBy: operation },
-      ...(sessionToEnd &&
-        active && { sessionToEnd: { ...active, session: sessionToEnd, endedBy: operation } }),
-      slot: this.#usesSlot ? { kind: 'take', expectedSlot: slot } : { kind: 'keep' },
-    }
-  }
-
-  /**
-   * Rebuilds the result of a start request whose batch was applied but not acknowledged. The result includes any
-   * session that the request ended.
-   */
-  async #recoverStart(
-    requested: AuthorityRow,
-    operation: string,
-    maybeEndedIds: ReadonlySet<string>,
-    call: Call,
-  ): Promise<StartChanges> {
-    const { session } = requested
-    const ended = await this.#endedBy(operation, session.userId, [...maybeEndedIds], call)
-    const result = { outcome: 'created' as const, session, ...(ended && { ended }) }
-    return { result, changedSessions: ended ? [session, ended] : [session] }
-  }
-
-  async #endedBy(
-    operation: string,
-    userId: string,
-    ids: readonly string[],
-    call: Call,
-  ): Promise<EndedSession | undefined> {
-    if (ids.length === 0) return undefined
-    const view = await call.read(() => this.#tables.readUserSessions(userId, ids, 'serial'))
-    const session = view.rows.find(({ endedBy }) => endedBy === operation)?.session
-    return session?.status === 'active' ? undefined : session
-  }
-
-  async #withKeepAlives(
-    { requested, active }: StartSnapshot,
-    expiryNowMs: number,
-    call: Call,
-  ): Promise<StartState> {
-    const requestedState =
-      requested && (await this.#keepAlives.lastSeen(requested.session, expiryNowMs, call))
-    const activeState = active && (await this.#keepAlives.lastSeen(active.session, expiryNowMs, call))
-    return {
-      requested: requestedState,
-      active: activeState && isActive(activeState) ? activeState : undefined,
-    }
-  }
-
-  /**
-   * Returns the user's state for a start request's first attempt. A stale empty slot is safe to use,
-   * because Cassandra rejects the batch if the slot differs. An occupied slot is confirmed with a SERIAL read, because
-   * the request may return the existing session without sending a batch. The `allow` policy does not use slots, so it
-   * needs no read.
-   */
-  async #initialSnapshot(command: StartCommand, call: Call): Promise<StartSnapshot> {
-    // An `existingOnly` request may finish without a conditional batch, and only a batch can detect a stale slot.
-    if (command.existingOnly) return this.#readSnapshot(command, undefined, call)
-    if (!this.#usesSlot) return NO_SESSIONS
-    const slot = await call.read(() => this.#tables.readSlot(command.userId, 'nearest'))
-    if (slot.activeSessionId === undefined) return { ...NO_SESSIONS, slot }
-    return this.#readSnapshot(command, slot.activeSessionId, call)
-  }
-
-  /**
-   * Returns the state for the next attempt after a failed batch. No read is needed if Cassandra's rejection shows that
-   * the slot has changed and is now empty.
-   */
-  async #nextSnapshot(
-    command: StartCommand,
-    { slot: attemptedSlot }: StartSnapshot,
-    outcome: DecisionOutcome,
-    call: Call,
-  ): Promise<StartSnapshot> {
-    const slot = outcome.kind === 'rejected' ? outcome.slot : undefined
-    if (!slot) return this.#readSnapshot(command, undefined, call)
-    const hasSlotChanged = slot.lastSessionId !== attemptedSlot.lastSessionId
-    if (slot.activeSessionId === undefined && hasSlotChanged) return { ...NO_SESSIONS, slot }
-    return this.#readSnapshot(command, slot.activeSessionId, call)
-  }
-
-  /**
-   * Reads the requested session, the user's slot and the user's active session as one snapshot. The query
-   * needs the active session's ID in advance, so it starts with `expectedActiveId`. If the slot holds a
-   * different ID, the query is repeated with that ID.
-   *
-   * The slot is stored in static columns, which Cassandra returns only with a matching row. If no row
-   * matches, the slot is read separately. The conditional batch detects any change between the two reads.
-   */
-  async #readSnapshot(
-    { userId, sessionId }: StartCommand,
-    expectedActiveId: string | undefined,
-    call: Call,
-  ): Promise<StartSnapshot> {
-    for (let queriedId = expectedActiveId; ;) {
-      const ids = queriedId === undefined ? [sessionId] : [sessionId, queriedId]
-      const view = await call.read(() => this.#tables.readUserSessions(userId, ids, 'serial'))
-      const slot = view.slot ?? (await call.read(() => this.#tables.readSlot(userId, 'serial')))
-      const findRow = (id: string) => view.rows.find(({ session }) => session.sessionId === id)
-      const requested = findRow(sessionId)
-      if (requested) return { requested, active: undefined, slot }
-      const activeId = slot.activeSessionId
-      if (activeId === undefined) return { requested: undefined, active: undefined, slot }
-      const row = findRow(activeId)
-      if (row && isActiveRow(row)) return { requested: undefined, active: row, slot }
-      // The slot points to a session that has ended or does not exist, so the user has no active session.
-      if (row || queriedId === activeId) return { requested: undefined, active: undefined, slot }
-      queriedId = activeId
-    }
-  }
-
-  /** Whether the policy limits each user to one active session. The user's slot enforces that limit. */
-  get #usesSlot(): boolean {
-    return this.#settings.policy !== 'allow'
-  }
 }
 
 /**
@@ -374,8 +157,4 @@ function isKnownToBeStale(
   { minVersion = 0, startedAtMs }: ResolveRequest,
 ): boolean {
   return session.version < minVersion || (startedAtMs !== undefined && session.startedAtMs !== startedAtMs)
-}
-
-function isActiveRow(row: AuthorityRow): row is AuthorityRow & TrackedSession<ActiveSession> {
-  return isActive(row)
 }
