@@ -1,6 +1,6 @@
-import { DeadlineExceededError, OperatingError, errorMessage } from '../../../../base/errors.ts'
+import { DeadlineExceededError, errorMessage } from '../../../../base/errors.ts'
 import { type RandomStream, between } from '../../../../base/rng.ts'
-import type { Deadline, Runtime } from '../../../../base/runtime-port.ts'
+import { type Deadline, type Runtime, within } from '../../../../base/runtime-port.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../errors.ts'
 import type { DecisionOutcome } from '../sessions/table-port.ts'
 
@@ -56,6 +56,15 @@ export class Call {
     this.deadline = deadline
     this.#runtime = runtime
     this.#random = runtime.random('cassandra-retry')
+  }
+
+  /** Runs `work` and rejects if the deadline expires first. Writes that have already started still complete. */
+  async run<T>(operationName: string, work: (call: Call) => Promise<T>): Promise<T> {
+    try {
+      return await within(this.deadline, operationName, work(this))
+    } catch (error) {
+      throw this.#translateError(error)
+    }
   }
 
   /** Returns a new call with the same deadline but its own retry state. */
@@ -123,8 +132,7 @@ export class Call {
   }
 
   /** Converts a timeout or outage into an error that states whether anything may have been written. */
-  translateError(error: unknown): unknown {
-    if (!(error instanceof OperatingError)) return error
+  #translateError(error: unknown): unknown {
     const isUnavailable = error instanceof DeadlineExceededError || error instanceof StoreUnavailableError
     if (!isUnavailable) return error
     if (this.#mayHaveWritten) {
@@ -166,4 +174,9 @@ export async function mapConcurrently<T, R>(
   }
   await Promise.all(Array.from({ length: Math.min(limit, items.length) }, worker))
   return results
+}
+
+export function chunks<T>(items: readonly T[], size: number): T[][] {
+  const length = Math.ceil(items.length / size)
+  return Array.from({ length }, (_, index) => items.slice(index * size, (index + 1) * size))
 }

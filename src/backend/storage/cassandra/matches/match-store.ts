@@ -1,5 +1,5 @@
-import cassandra from 'cassandra-driver'
-import { type Deadline, type Runtime, within } from '../../../../base/runtime-port.ts'
+import type cassandra from 'cassandra-driver'
+import type { Deadline, Runtime } from '../../../../base/runtime-port.ts'
 import {
   type Entry,
   ENTRY_TTL_MS,
@@ -15,14 +15,13 @@ import {
 import { StoreUnavailableError } from '../../errors.ts'
 import { escapeKey, unescapeKey } from '../../keys.ts'
 import { Call, RetryBudget } from '../connection/call.ts'
-import { classifyWriteFailure, toUnavailableError } from '../connection/driver-errors.ts'
+import { classifyWriteFailure } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
-import type { Statement } from '../connection/statement.ts'
+import { conditionalWriteOptions, execute, rangeReader, type Statement } from '../connection/statement.ts'
 import { scanPage } from '../connection/token-scan.ts'
 import type { DecisionOutcome } from '../sessions/table-port.ts'
 import { fromPartitionKey, toPartitionKey } from './keys.ts'
 
-const NO_RETRIES = new cassandra.policies.retry.FallthroughRetryPolicy()
 /** More than the number of checks that can be in flight. */
 const CHECKED_ROWS = 8
 /** A match's row can have tens of kilobytes. */
@@ -116,18 +115,8 @@ export class CassandraMatchStore implements MatchStore, MatchScanner {
 
   async scanMatches(cursor: string | undefined, deadline: Deadline) {
     const { client, levels } = this.#deps
-    const options = {
-      prepare: true,
-      consistency: levels.read('plain'),
-      isIdempotent: true,
-      fetchSize: SCAN_PAGE_SIZE,
-    }
-    const readPage = () =>
-      scanPage(cursor, (range, pageState) =>
-        client.execute(this.#cql.scanMatches, [...range], { ...options, ...(pageState && { pageState }) }),
-      ).catch((error: unknown) => {
-        throw toUnavailableError(error)
-      })
+    const options = { consistency: levels.read('plain'), fetchSize: SCAN_PAGE_SIZE }
+    const readPage = () => scanPage(cursor, rangeReader(client, this.#cql.scanMatches, options))
     const page = await this.#runCall('scanning the matches', deadline, (call) => call.read(readPage))
     const rows = page.rows.map((row) => ({
       matchId: fromPartitionKey(row['match_id']),
@@ -155,38 +144,22 @@ export class CassandraMatchStore implements MatchStore, MatchScanner {
     })
   }
 
-  async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
-    const call = new Call(deadline, this.#deps.runtime, this.#retryBudget)
-    try {
-      return await within(deadline, operationName, work(call))
-    } catch (error) {
-      throw call.translateError(error)
-    }
+  #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
+    return new Call(deadline, this.#deps.runtime, this.#retryBudget).run(operationName, work)
   }
 
   async #executeConditional({ query, params }: Statement): Promise<DecisionOutcome> {
     const { client, levels } = this.#deps
     try {
-      const result = await client.execute(query, params, {
-        prepare: true,
-        consistency: levels.commit(),
-        serialConsistency: levels.serial,
-        isIdempotent: false,
-        retry: NO_RETRIES,
-      })
+      const result = await client.execute(query, params, conditionalWriteOptions(levels))
       return { kind: result.wasApplied() ? 'applied' : 'rejected' }
     } catch (error) {
       return classifyWriteFailure(error)
     }
   }
 
-  async #execute({ query, params }: Statement, consistency: cassandra.types.consistencies) {
-    const options = { prepare: true, consistency, isIdempotent: true }
-    try {
-      return (await this.#deps.client.execute(query, params, options)).rows
-    } catch (error) {
-      throw toUnavailableError(error)
-    }
+  async #execute(statement: Statement, consistency: cassandra.types.consistencies) {
+    return (await execute(this.#deps.client, statement, { consistency })).rows
   }
 }
 

@@ -8,11 +8,11 @@ import {
   type PlayerRow,
   REMOVAL_TTL_SECONDS,
 } from '../../../players/player-row.ts'
-import { toUnavailableError } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import { scanPage } from '../connection/token-scan.ts'
 import type { ReadLevel, ScanCursor } from '../sessions/table-port.ts'
 import { type Entry, type PlayerTables, type Position, type RankingState, shardFor } from './table-port.ts'
+import { execute, rangeReader } from '../connection/statement.ts'
 
 const SCAN_PAGE_SIZE = 2_000
 /** Enough to divide the whole table into thousands of ranges. */
@@ -52,16 +52,9 @@ export class DriverPlayerTables implements PlayerTables {
   }
 
   async scanScores(cursor: ScanCursor | undefined) {
-    const { rows, next } = await scanPage(
-      cursor,
-      (range, pageState) =>
-        this.#execute(this.#cql.scanScores, [...range], {
-          consistency: this.#levels.read('quorum'),
-          fetchSize: SCAN_PAGE_SIZE,
-          ...(pageState && { pageState }),
-        }),
-      MAX_SCAN_SPLITS,
-    )
+    const options = { consistency: this.#levels.read('quorum'), fetchSize: SCAN_PAGE_SIZE }
+    const read = rangeReader(this.#client, this.#cql.scanScores, options)
+    const { rows, next } = await scanPage(cursor, read, MAX_SCAN_SPLITS)
     return { entries: rows.filter(hasScore).map(parseEntry), next }
   }
 
@@ -108,7 +101,8 @@ export class DriverPlayerTables implements PlayerTables {
     { stamp, cutoff, isRefilling, refillStamp, depth }: RankingState,
   ) {
     const values = [stamp, cutoff?.score ?? null, cutoff?.timestamp ?? null, isRefilling, refillStamp, depth]
-    const result = await this.#execute(this.#cql.replaceState, [...values, expectedStamp || null], {
+    const statement = { query: this.#cql.replaceState, params: [...values, expectedStamp || null] }
+    const result = await execute(this.#client, statement, {
       consistency: this.#levels.global,
       serialConsistency: this.#levels.serial,
       isIdempotent: false,
@@ -128,19 +122,11 @@ export class DriverPlayerTables implements PlayerTables {
   }
 
   async #read(query: string, params: unknown[], level: ReadLevel = 'quorum') {
-    return (await this.#execute(query, params, { consistency: this.#levels.read(level) })).rows
+    return (await execute(this.#client, { query, params }, { consistency: this.#levels.read(level) })).rows
   }
 
   async #write(query: string, params: unknown[], consistency = this.#levels.global): Promise<void> {
-    await this.#execute(query, params, { consistency })
-  }
-
-  async #execute(query: string, params: unknown[], options: cassandra.QueryOptions) {
-    try {
-      return await this.#client.execute(query, params, { prepare: true, isIdempotent: true, ...options })
-    } catch (error) {
-      throw toUnavailableError(error)
-    }
+    await execute(this.#client, { query, params }, { consistency })
   }
 }
 

@@ -3,7 +3,7 @@ import type { Logger } from '../../../../base/logger-port.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { leaderboard, MIN_SCORE, type PlayerState, type RankedPlayer } from '../../../players/player.ts'
 import { applyWrite, holdsScore, NO_ROW, type PlayerRow, toState } from '../../../players/player-row.ts'
-import { mapConcurrently, type Call } from '../connection/call.ts'
+import { chunks, mapConcurrently, type Call } from '../connection/call.ts'
 import { bestFirst, meetsCutoff, type RankingStateCache } from './ranking-state.ts'
 import { type Entry, type PlayerTables, type Position, SHARD_NUMBERS, SHARDS } from './table-port.ts'
 
@@ -33,9 +33,7 @@ export function entryFor(id: string, { score, timestamp }: PlayerRow): Entry | u
 }
 
 export async function readRows(tables: PlayerTables, ids: readonly string[], call: Call) {
-  const chunks = []
-  for (let at = 0; at < ids.length; at += PLAYERS_PER_READ) chunks.push(ids.slice(at, at + PLAYERS_PER_READ))
-  const rowsByChunk = await mapConcurrently(chunks, READ_CONCURRENCY, (chunk) =>
+  const rowsByChunk = await mapConcurrently(chunks(ids, PLAYERS_PER_READ), READ_CONCURRENCY, (chunk) =>
     call.read(() => tables.readRows(chunk, 'quorum')),
   )
   return new Map(rowsByChunk.flatMap((chunk) => [...chunk]))

@@ -1,5 +1,5 @@
 import type { Logger } from '../../../../base/logger-port.ts'
-import { type Deadline, type Runtime, within } from '../../../../base/runtime-port.ts'
+import type { Deadline, Runtime } from '../../../../base/runtime-port.ts'
 import { msToNanos } from '../../../../mesh/crdt/hlc.ts'
 import type { PlayerState, RankedPlayer } from '../../../players/player.ts'
 import {
@@ -204,13 +204,7 @@ export class CassandraPlayerStore implements PlayerStore {
     return (await call.read(() => this.#tables.readRows([id], level))).get(id) ?? NO_ROW
   }
 
-  /** Runs `work` and rejects if the deadline expires first. A write that has already started continues. */
-  async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
-    const call = new Call(deadline, this.#runtime, this.#retryBudget)
-    try {
-      return await within(deadline, operationName, work(call))
-    } catch (error) {
-      throw call.translateError(error)
-    }
+  #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
+    return new Call(deadline, this.#runtime, this.#retryBudget).run(operationName, work)
   }
 }

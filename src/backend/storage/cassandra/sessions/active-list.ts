@@ -109,10 +109,6 @@ export class ActiveList {
     return foundEntries.slice(0, limit)
   }
 
-  regions(call: Call): Promise<readonly string[]> {
-    return call.read(() => this.#tables.readRegions())
-  }
-
   /** Adds up the saved counts, and counts the other hours. Also recounts the hour with the oldest saved count. */
   async count(region: string, call: Call): Promise<number> {
     const startedMs = this.#runtime.wallNowMs()

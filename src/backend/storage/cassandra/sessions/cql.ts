@@ -1,23 +1,11 @@
 import type cassandra from 'cassandra-driver'
-import { assert } from '../../../../base/errors.ts'
 import type { ListPosition } from '../../../sessions/ports.ts'
 import type { Relocation, Session } from '../../../sessions/session.ts'
 import { deletionWriteStatement } from '../deletion/deletion-cql.ts'
 import { insertParams, parseSession, SESSION_CQL, updateParams } from './session-columns.ts'
 import { OWNER_TTL_SECONDS } from './session-owners.ts'
 import type { Statement } from '../connection/statement.ts'
-import {
-  type ActiveEntry,
-  type AuthorityRow,
-  type Decision,
-  type DeletionWrite,
-  INSERT_TIMESTAMP_US,
-  isDeletionWrite,
-  type PlainWrite,
-  type PublicRow,
-  type Slot,
-  type SlotChange,
-} from './table-port.ts'
+import { type ActiveEntry, type AuthorityRow, type Decision, type DeletionWrite, isDeletionWrite, type PlainWrite, type PublicRow, type Slot, type SlotChange } from './table-port.ts'
 
 /** The CQL statements that `DriverTables` runs, with their parameter binding and row parsing. */
 
@@ -169,8 +157,10 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
   const at = BigInt(timestampUs)
   if (isDeletionWrite(row)) return deletionWriteStatement(cql.keyspace, row, at)
   switch (row.table) {
-    case 'user_sessions':
-      return unconditionalInsertStatement(cql, row.inserted)
+    case 'user_sessions': {
+      const { session, startedBy } = row.inserted
+      return { query: cql.insertUnconditionally, params: [...insertParams(session), startedBy, at] }
+    }
     case 'session_owners':
       return { query: cql.putOwner, params: [row.sessionId, row.userId, at] }
     case 'session_keep_alives': {
@@ -207,12 +197,6 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
   }
 }
 
-function unconditionalInsertStatement(cql: Cql, { session, startedBy }: AuthorityRow): Statement {
-  assert(session.status === 'active', 'a new session must be active')
-  const params = [...insertParams(session), startedBy, BigInt(INSERT_TIMESTAMP_US)]
-  return { query: cql.insertUnconditionally, params }
-}
-
 type SessionWrite = Extract<
   Exclude<PlainWrite, DeletionWrite>,
   { table: 'sessions' | 'sessions_by_region_and_user' | 'sessions_by_user' }
@@ -245,11 +229,6 @@ type Row = cassandra.types.Row
 export function stringColumn(row: Row, column: string): string | undefined {
   const value: unknown = row[column]
   return typeof value === 'string' ? value : undefined
-}
-
-function numberColumn(row: Row, column: string): number | undefined {
-  const value: unknown = row[column]
-  return typeof value === 'number' || typeof value === 'bigint' ? Number(value) : undefined
 }
 
 export function timestampColumn(row: Row, column: string): number | undefined {
@@ -303,5 +282,5 @@ export function parseActiveEntry(row: Row): ActiveEntry {
 }
 
 export function countColumn(row: Row | undefined, column: string): number {
-  return (row && numberColumn(row, column)) ?? 0
+  return Number(row?.[column] ?? 0)
 }

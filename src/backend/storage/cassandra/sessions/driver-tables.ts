@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import cassandra from 'cassandra-driver'
+import type cassandra from 'cassandra-driver'
 import type { ListPosition } from '../../../sessions/ports.ts'
 import type { Relocation, Session } from '../../../sessions/session.ts'
 import type { Connection } from '../connection/connect.ts'
@@ -11,7 +11,7 @@ import {
 import { WriteBatcher } from '../connection/write-batcher.ts'
 import { deletionQueries, rowDeletionStatements } from '../deletion/deletion-cql.ts'
 import { scanSessionIds } from './session-id-scan.ts'
-import type { Statement } from '../connection/statement.ts'
+import { conditionalWriteOptions, execute, rangeReader, type Statement } from '../connection/statement.ts'
 import { scanPage } from '../connection/token-scan.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import {
@@ -50,17 +50,10 @@ import {
   type UserView,
 } from './table-port.ts'
 
-const { policies } = cassandra
-
-/** The driver's page size. It is larger than any query's LIMIT, so each result arrives in a single page. */
-const FETCH_SIZE = 5_000
-
 /**
  * The maximum time that a write waits for a batch to fill. The delay is small compared with a round trip between sites.
  */
 const MAX_BATCH_DELAY_MS = 10
-
-const NO_RETRIES = new policies.retry.FallthroughRetryPolicy()
 
 /**
  * Implements `TablePort` with the Cassandra driver. All statements are prepared, and the driver retries only
@@ -239,23 +232,9 @@ export class DriverTables implements TablePort {
   }
 
   async readAuthorityPage(limit: number, after?: ScanCursor): Promise<AuthorityPage> {
-    try {
-      const options = {
-        prepare: true,
-        consistency: this.#levels.read('plain'),
-        isIdempotent: true,
-        fetchSize: limit,
-      }
-      const page = await scanPage(after, (range, pageState) =>
-        this.#client.execute(this.#cql.readAuthority, [...range], {
-          ...options,
-          ...(pageState !== undefined && { pageState }),
-        }),
-      )
-      return { ...page, rows: parseAuthorityRows(page.rows) }
-    } catch (error) {
-      throw toUnavailableError(error)
-    }
+    const options = { consistency: this.#levels.read('plain'), fetchSize: limit }
+    const page = await scanPage(after, rangeReader(this.#client, this.#cql.readAuthority, options))
+    return { ...page, rows: parseAuthorityRows(page.rows) }
   }
 
   #createDeletionPort(keyspace: string): DeletionPort {
@@ -299,15 +278,7 @@ export class DriverTables implements TablePort {
   ): Promise<DecisionOutcome> {
     try {
       await this.#turn.end()
-      const result = await send({
-        prepare: true,
-        consistency: this.#levels.commit(),
-        serialConsistency: this.#levels.serial,
-        // Disable driver retries. If the first attempt was applied, the retry's condition would fail, and the write
-        // would wrongly appear rejected.
-        isIdempotent: false,
-        retry: NO_RETRIES,
-      })
+      const result = await send(conditionalWriteOptions(this.#levels))
       if (result.wasApplied()) return { kind: 'applied' }
       const row = result.first()
       // Cassandra returns the slot's columns only if they were part of the condition.
@@ -329,30 +300,14 @@ export class DriverTables implements TablePort {
     return this.#readRows(laterPage, [...key, new Date(after.startedAtMs), after.sessionId, limit], level)
   }
 
+  /** Every LIMIT is below the driver's page size of 5,000 rows, so each result arrives in a single page. */
   async #readRows(
     query: string,
     params: Statement['params'],
     consistency: cassandra.types.consistencies,
   ): Promise<cassandra.types.Row[]> {
-    return (await this.#execute(query, params, consistency)).rows
-  }
-
-  async #execute(
-    query: string,
-    params: Statement['params'],
-    consistency: cassandra.types.consistencies,
-  ): Promise<cassandra.types.ResultSet> {
-    try {
-      await this.#turn.end()
-      return await this.#client.execute(query, params, {
-        prepare: true,
-        consistency,
-        isIdempotent: true,
-        fetchSize: FETCH_SIZE,
-      })
-    } catch (error) {
-      throw toUnavailableError(error)
-    }
+    await this.#turn.end()
+    return (await execute(this.#client, { query, params }, { consistency })).rows
   }
 }
 

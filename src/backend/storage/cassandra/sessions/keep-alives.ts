@@ -3,7 +3,7 @@ import type { Runtime } from '../../../../base/runtime-port.ts'
 import { expireIfDue, type TrackedSession } from '../../../sessions/decide.ts'
 import type { ListPosition } from '../../../sessions/ports.ts'
 import type { Session, SessionSettings } from '../../../sessions/session.ts'
-import { mapConcurrently, type Call } from '../connection/call.ts'
+import { chunks, mapConcurrently, type Call } from '../connection/call.ts'
 import type { AuthorityRow, PlainWrite, TablePort } from './table-port.ts'
 
 /** The maximum clock skew allowed between two servers. */
@@ -78,7 +78,7 @@ export class KeepAlives {
    */
   async lastSeenAll(sessions: readonly Session[], atMs: number, call: Call): Promise<TrackedSession[]> {
     const ids = sessions
-      .filter((session) => this.#needsKeepAlive(session, atMs))
+      .filter((session) => expireIfDue({ session }, atMs, this.#settings))
       .map((session) => session.sessionId)
     const seenAtMs = await this.#readAll(ids, call)
     return sessions.map((session) => {
@@ -95,17 +95,10 @@ export class KeepAlives {
   }
 
   async #readAll(ids: readonly string[], call: Call): Promise<Map<string, number>> {
-    const chunks = Array.from({ length: Math.ceil(ids.length / KEYS_PER_READ) }, (_, chunk) =>
-      ids.slice(chunk * KEYS_PER_READ, (chunk + 1) * KEYS_PER_READ),
-    )
-    const pages = await mapConcurrently(chunks, READ_CONCURRENCY, (chunk) =>
+    const pages = await mapConcurrently(chunks(ids, KEYS_PER_READ), READ_CONCURRENCY, (chunk) =>
       call.read(() => this.#tables.readKeepAlives(chunk, 'quorum')),
     )
     return new Map(pages.flatMap((page) => [...page]))
-  }
-
-  #needsKeepAlive(session: Session, atMs: number): boolean {
-    return expireIfDue({ session }, atMs, this.#settings) !== undefined
   }
 
   /** Writes a keep-alive. Call `confirm` before responding to the client. */

@@ -1,6 +1,6 @@
 import { assert } from '../../../../base/errors.ts'
 import type { Logger } from '../../../../base/logger-port.ts'
-import { type Deadline, type Runtime, within } from '../../../../base/runtime-port.ts'
+import type { Deadline, Runtime } from '../../../../base/runtime-port.ts'
 import {
   decideExit,
   decideKeepAlive,
@@ -272,7 +272,7 @@ export class SessionRepository implements SessionStore {
   }
 
   activeRegions(deadline: Deadline): Promise<readonly string[]> {
-    return this.#runCall('listing the regions', deadline, (call) => this.#active.regions(call))
+    return this.#runCall('listing the regions', deadline, (call) => call.read(() => this.#tables.readRegions()))
   }
 
   expireDue(query: ExpiryQuery, deadline: Deadline): Promise<ExpiryStep> {
@@ -334,7 +334,7 @@ export class SessionRepository implements SessionStore {
     await this.#tables.close()
   }
 
-  /** Runs `work` and rejects if the deadline expires first. Writes that have already started still complete. */
+  /** Tracks `work` beyond its deadline, so that `close` waits for its writes. */
   async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
     if (this.#closing) throw new StoreUnavailableError('the session store is closed')
     const call = new Call(deadline, this.#runtime, this.#retryBudget)
@@ -342,11 +342,7 @@ export class SessionRepository implements SessionStore {
     this.#inFlight.add(workPromise)
     const untrack = () => this.#inFlight.delete(workPromise)
     workPromise.then(untrack, untrack)
-    try {
-      return await within(deadline, operationName, workPromise)
-    } catch (error) {
-      throw call.translateError(error)
-    }
+    return call.run(operationName, () => workPromise)
   }
 
   #expiryNowMs(nowMs: number): number {

@@ -1,7 +1,7 @@
 import type cassandra from 'cassandra-driver'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { StoreUnavailableError } from '../../errors.ts'
-import { backoffMs, mapConcurrently } from '../connection/call.ts'
+import { backoffMs, chunks, mapConcurrently } from '../connection/call.ts'
 import { describeError, mayHaveTooManyTombstones } from '../connection/driver-errors.ts'
 import type { Statement } from '../connection/statement.ts'
 import { MAX_BATCH_ROWS } from '../connection/write-batcher.ts'
@@ -104,9 +104,4 @@ export class BulkClient {
 
 function isLarge({ params }: Statement): boolean {
   return params.some((value) => typeof value === 'string' && value.length > MAX_BATCHED_LENGTH)
-}
-
-function chunks<T>(items: readonly T[], size: number): T[][] {
-  const length = Math.ceil(items.length / size)
-  return Array.from({ length }, (_, index) => items.slice(index * size, (index + 1) * size))
 }
