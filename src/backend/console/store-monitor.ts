@@ -1,6 +1,6 @@
 import { type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import type { SessionStore } from '../sessions/ports.ts'
-import type { HasNodes } from '../storage/opened-store.ts'
+import type { OpenedStore } from '../storage/opened-store.ts'
 import type { StoreLimit } from '../storage/store-limit.ts'
 import type { StoreHealth } from './state.ts'
 
@@ -8,7 +8,7 @@ const CHECK_TIMEOUT_MS = 2_000
 const CHECK_INTERVAL_MS = 1_000
 const MAX_RESULT_AGE_MS = 5_000
 
-export interface StoreInfo extends HasNodes {
+export interface StoreInfo extends Pick<OpenedStore, 'nodes'> {
   readonly kind: string
 }
 

@@ -92,10 +92,6 @@ export interface MatchScanner {
   ): Promise<{ readonly rows: readonly ScannedMatch[]; readonly next?: string | undefined }>
 }
 
-export interface HasMatchStore {
-  readonly matches: MatchStore & MatchScanner
-}
-
 /** The body of the request to the studio's allocator. */
 export interface AllocationRequest {
   readonly match_id: string

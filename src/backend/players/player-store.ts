@@ -36,8 +36,3 @@ export interface PlayerStore {
     deadline: Deadline,
   ): Promise<void>
 }
-
-/** Implemented by session stores that also store players. */
-export interface HasPlayerStore {
-  readonly players: PlayerStore
-}

@@ -8,6 +8,7 @@ import {
 import type { Codec } from '../../mesh/crdt/codecs.ts'
 import { compareStrings, decodeWith, encodeWith } from '../../mesh/crdt/encoding.ts'
 import { MAX_NANOS, readNanos, writeNanos } from '../../mesh/crdt/hlc.ts'
+import { utf8Length } from '../../mesh/wire/strings.ts'
 
 /** An immutable snapshot of a player's score and metadata. */
 export interface PlayerState {
@@ -107,15 +108,6 @@ export function playerIdError(id: string): string | undefined {
   if (!id.isWellFormed() || CONTROL_CHARACTER.test(id))
     return 'must not contain control characters or lone surrogates'
   return utf8Length(id) > MAX_PLAYER_ID_BYTES ? `must be at most ${MAX_PLAYER_ID_BYTES} bytes` : undefined
-}
-
-function utf8Length(text: string): number {
-  let bytes = 0
-  for (const character of text) {
-    const code = character.codePointAt(0) ?? 0
-    bytes += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x1_0000 ? 3 : 4
-  }
-  return bytes
 }
 
 // --- Metadata

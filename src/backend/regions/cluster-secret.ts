@@ -12,10 +12,6 @@ export interface ClusterValues {
   replace(name: string, expected: string | undefined, value: string | undefined): Promise<string | undefined>
 }
 
-export interface HasClusterValues {
-  readonly clusterValues: ClusterValues
-}
-
 const SECRET_NAME = 'secret'
 /**
  * The key of the secret renewal record, whose format is `PREVIOUS NEXT TIMESTAMP`. A server that starts during a

@@ -111,11 +111,11 @@ export class ActiveCount {
 
   /** Counts the sessions, or joins the count that is in flight. */
   #refresh(): Promise<void> {
-    this.#query ??= this.#queryStoreHealth().finally(() => (this.#query = undefined))
+    this.#query ??= this.#countSessions().finally(() => (this.#query = undefined))
     return this.#query
   }
 
-  async #queryStoreHealth(): Promise<void> {
+  async #countSessions(): Promise<void> {
     const { store, runtime, region } = this.#deps
     const countedAt = runtime.wallNowMs()
     const added = this.#addedCount

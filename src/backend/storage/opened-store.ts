@@ -1,15 +1,17 @@
-import type { HasMatchStore } from '../matches/ports.ts'
-import type { HasPlayerStore } from '../players/player-store.ts'
-import type { HasClusterValues } from '../regions/cluster-secret.ts'
-import type { HasServerRegistry } from '../regions/discovery/server-registry.ts'
+import type { MatchScanner, MatchStore } from '../matches/ports.ts'
+import type { PlayerStore } from '../players/player-store.ts'
+import type { ClusterValues } from '../regions/cluster-secret.ts'
+import type { ServerRegistry } from '../regions/discovery/server-registry.ts'
 import type { DeletionMarkers, SessionStore } from '../sessions/ports.ts'
 
-export interface HasNodes {
+/** Everything that a storage engine provides. */
+export interface OpenedStore extends SessionStore, DeletionMarkers {
+  readonly clusterValues: ClusterValues
+  readonly serverRegistry: ServerRegistry
+  readonly players: PlayerStore
+  readonly matches: MatchStore & MatchScanner
   /** Returns the number of Cassandra nodes from the driver's metadata. No query is sent. */
   readonly nodes?: (() => { readonly up: number; readonly total: number }) | undefined
-}
-
-export interface HasVersion {
   /** Only a server calls this method, so that a command of a version that never serves leaves no record. */
   recordVersion(): Promise<void>
   /** Retries idempotent `work` while the store has no quorum for it. */
@@ -17,13 +19,3 @@ export interface HasVersion {
   /** Names the schema steps that `skipSchemaUpgrade` has left for the servers. */
   readonly pendingSchemaSteps?: readonly string[]
 }
-
-/** Everything that a storage engine provides. */
-export type OpenedStore = SessionStore &
-  DeletionMarkers &
-  HasClusterValues &
-  HasServerRegistry &
-  HasPlayerStore &
-  HasMatchStore &
-  HasVersion &
-  HasNodes

@@ -6,8 +6,8 @@ import {
   type VersionedRow,
 } from '../matches/ports.ts'
 import { type Removal, REMOVAL_TTL_SECONDS, type StoredScore } from '../players/player-row.ts'
-import type { ClusterValues, HasClusterValues } from '../regions/cluster-secret.ts'
-import type { HasServerRegistry, RegistryRow } from '../regions/discovery/server-registry.ts'
+import type { ClusterValues } from '../regions/cluster-secret.ts'
+import type { RegistryRow, ServerRegistry } from '../regions/discovery/server-registry.ts'
 import type { TrackedSession } from '../sessions/decide.ts'
 import { StoreUnavailableError } from './errors.ts'
 import type { Relocation, SessionSettings } from '../sessions/session.ts'
@@ -106,7 +106,9 @@ export interface Additions {
 }
 
 /** Bulk access to a store. Only `inspect` is meant for a store that servers are using. */
-export interface TransferStore extends HasClusterValues, HasServerRegistry {
+export interface TransferStore {
+  readonly clusterValues: ClusterValues
+  readonly serverRegistry: ServerRegistry
   /** Yields every record once, starting with the settings. Expired records may be included. */
   read(): AsyncIterable<ScannedRecord> | Iterable<ScannedRecord>
   /** Like `read`, but also yields a record as unreadable if servers cannot use its content. The order is undefined. */

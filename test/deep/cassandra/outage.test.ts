@@ -2,8 +2,7 @@ import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
-import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
-import type { HasNodes } from '../../../src/backend/storage/opened-store.ts'
+import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/ports.ts'
 import {
@@ -84,7 +83,7 @@ class TcpProxy {
 describe('while Cassandra is unavailable', () => {
   let keyspace: TestKeyspace
   let proxy: TcpProxy
-  let store: SessionStore & HasNodes
+  let store: OpenedStore
 
   beforeAll(async () => {
     keyspace = await emptyKeyspace()

@@ -10,8 +10,6 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { SettingsMismatchError } from '../../../src/backend/sessions/errors.ts'
 import { StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
-import type { HasPlayerStore } from '../../../src/backend/players/player-store.ts'
-import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { DEFAULT_SESSION_SETTINGS, type SessionSettings } from '../../../src/backend/sessions/session.ts'
 import { backUpDataFolder } from '../../../src/backend/storage/embedded/backup.ts'
 import { DATA_FILE, LOCK_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
@@ -20,6 +18,7 @@ import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/
 import { snapshotFolder } from '../../support/folder-snapshot.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { itNeeding } from '../../support/needs.ts'
+import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
 
 describe('the embedded store and its data folder', () => {
   const runtime = systemRuntime()
@@ -42,7 +41,7 @@ describe('the embedded store and its data folder', () => {
   const openStore = (
     dataDir = folder,
     sessionSettings = DEFAULT_SESSION_SETTINGS,
-  ): Promise<SessionStore & HasPlayerStore> =>
+  ): Promise<OpenedStore> =>
     openEmbeddedSessionStore({ dataDir, sessionSettings }, runtime, noStoreEvents, silentLogger)
 
   async function rejection(

@@ -1,14 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type { HasClusterValues } from '../../../src/backend/regions/cluster-secret.ts'
-import {
-  type HasServerRegistry,
-  toLeasedRow,
-  toDrainRow,
-  toOutageRow,
-  type ServerDescriptor,
-} from '../../../src/backend/regions/discovery/server-registry.ts'
+import { toLeasedRow, toDrainRow, toOutageRow, type ServerDescriptor } from '../../../src/backend/regions/discovery/server-registry.ts'
+import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
 
-type Store = HasClusterValues & HasServerRegistry
+type Store = Pick<OpenedStore, 'clusterValues' | 'serverRegistry'>
 
 interface TablesUnderTest {
   /** Two servers that share one store. */

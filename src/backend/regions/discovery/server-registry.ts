@@ -112,10 +112,6 @@ export interface ServerRegistry {
   readClocks?(limit: number): { readonly node: string; readonly nowMs: Promise<number> }[]
 }
 
-export interface HasServerRegistry {
-  readonly serverRegistry: ServerRegistry
-}
-
 /** Name prefixes for rows that describe a region. Only a lease's name has no space. */
 const DRAINED = 'drained '
 const LEASED = 'leased '

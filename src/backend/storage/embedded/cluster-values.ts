@@ -18,15 +18,13 @@ export class EmbeddedClusterValues implements ClusterValues {
     expected: string | undefined,
     value: string | undefined,
   ): Promise<string | undefined> {
-    let storedValue = value
-    await this.#environment.transact(() => {
+    return this.#environment.transact(() => {
       const { clusterValues } = this.#environment.tables
-      storedValue = clusterValues.get(name)
-      if (storedValue !== expected) return
-      storedValue = value
+      const storedValue = clusterValues.get(name)
+      if (storedValue !== expected) return storedValue
       if (value === undefined) clusterValues.removeSync(name)
       else clusterValues.putSync(name, value)
+      return value
     })
-    return storedValue
   }
 }

@@ -168,15 +168,14 @@ export async function updateFolderSettings(
   change: Partial<SessionSettings>,
   log: Logger,
 ): Promise<{ readonly before: SessionSettings | undefined; readonly now: SessionSettings }> {
-  return withDataFolder(dataDir, log, async (environment) => {
-    let before: SessionSettings | undefined
-    await environment.transact(() => {
-      before = currentSettings(environment)
+  return withDataFolder(dataDir, log, (environment) =>
+    environment.transact(() => {
+      const before = currentSettings(environment)
       const now = { ...DEFAULT_SESSION_SETTINGS, ...before, ...change }
       if (!sameSettings(before ?? DEFAULT_SESSION_SETTINGS, now)) environment.root.putSync(SETTINGS_KEY, now)
-    })
-    return { before, now: { ...DEFAULT_SESSION_SETTINGS, ...before, ...change } }
-  })
+      return { before, now }
+    }),
+  )
 }
 
 /** Opens only the folder's `ClusterValues` and `ServerRegistry`, and passes both to `use`. */

@@ -45,11 +45,10 @@ interface EmbeddedStoreOptions {
   readonly dataDir: string
   /** The session settings. The server fails to start if they differ from the settings stored in the folder. */
   readonly sessionSettings: SessionSettings
-  /** The disk is considered broken if a write waits longer than this. */
-  readonly commitTimeoutMs?: number
 }
 
-const DEFAULT_COMMIT_TIMEOUT_MS = 10_000
+/** The disk is considered broken if a write waits longer than this. */
+const COMMIT_TIMEOUT_MS = 10_000
 
 interface SessionDecision<T> extends Decision {
   readonly value: T
@@ -68,7 +67,7 @@ export async function openEmbeddedSessionStore(
 ): Promise<OpenedStore> {
   const folder = await openDataFolder(options.dataDir, options.sessionSettings, logger)
   logger.info('embedded session store opened', { data_dir: folder.environment.path })
-  return new EmbeddedSessionStore(folder, options, runtime, events, logger)
+  return new EmbeddedSessionStore(folder, options.sessionSettings, runtime, events, logger)
 }
 
 /** The LMDB session store. Each change is flushed to disk before the call returns. */
@@ -82,7 +81,6 @@ class EmbeddedSessionStore implements OpenedStore {
   readonly #tables: SessionTables
   readonly #commits: GroupCommit
   readonly #deleter: SessionDeleter
-  readonly #commitTimeoutMs: number
   readonly #settings: SessionSettings
   readonly #events: StoreEvents
   readonly #runtime: Runtime
@@ -91,7 +89,7 @@ class EmbeddedSessionStore implements OpenedStore {
 
   constructor(
     folder: DataFolder,
-    { sessionSettings, commitTimeoutMs = DEFAULT_COMMIT_TIMEOUT_MS }: EmbeddedStoreOptions,
+    sessionSettings: SessionSettings,
     runtime: Runtime,
     events: StoreEvents,
     logger: Logger,
@@ -107,16 +105,15 @@ class EmbeddedSessionStore implements OpenedStore {
       cleanUp: () => this.matches.deleteExpired(),
       // A lease replaces its own row, which can succeed while the disk is full.
       checkWrites: () =>
-        withDeadline(runtime, commitTimeoutMs, (deadline) => this.matches.probeAfterFailure(deadline)),
+        withDeadline(runtime, COMMIT_TIMEOUT_MS, (deadline) => this.matches.probeAfterFailure(deadline)),
       reportSkipped,
     })
     this.#tables = new SessionTables(folder.environment, reportSkipped)
-    this.#commits = new GroupCommit((work) => this.#transact(work), runtime, logger)
+    this.#commits = new GroupCommit((work) => this.#tables.transact(work), runtime, logger)
     this.players = new EmbeddedPlayerStore(folder.environment, this.#commits, read, reportSkipped)
     this.matches = new EmbeddedMatchStore(folder.environment, this.#commits, read, reportSkipped, runtime)
     const markers = new PlayerRemovals(folder.environment, reportSkipped)
     this.#deleter = new SessionDeleter(this.#tables, markers, this.#commits, read, runtime)
-    this.#commitTimeoutMs = commitTimeoutMs
     this.#runtime = runtime
   }
 
@@ -295,7 +292,7 @@ class EmbeddedSessionStore implements OpenedStore {
   async check(deadline: Deadline): Promise<void> {
     this.#read('the readiness check', deadline, () => this.#tables.countActive(READINESS_REGION))
     this.#read('the readiness check', deadline, () => this.#ensureSameSettings())
-    if (this.#commits.waitedMs() > this.#commitTimeoutMs) throw this.#stuckError()
+    if (this.#commits.waitedMs() > COMMIT_TIMEOUT_MS) throw this.#stuckError()
     try {
       await this.matches.check(deadline)
     } catch (error) {
@@ -317,7 +314,7 @@ class EmbeddedSessionStore implements OpenedStore {
 
   async #flushAndClose(): Promise<void> {
     const timeout = new AbortController()
-    const timedOut = this.#runtime.sleep(this.#commitTimeoutMs, timeout.signal).then(() => 'stuck' as const)
+    const timedOut = this.#runtime.sleep(COMMIT_TIMEOUT_MS, timeout.signal).then(() => 'stuck' as const)
     const outcome = await Promise.race([this.#commits.close(), timedOut])
     timeout.abort()
     // LMDB cannot close during a write, so if a write is stuck, leave the folder open until the process
@@ -336,14 +333,6 @@ class EmbeddedSessionStore implements OpenedStore {
     throw new StoreUnavailableError(
       `the session settings in ${this.#environment.path} were changed to ${describeSettings(storedSettings)}; restart this server with the new settings`,
     )
-  }
-
-  #transact(work: () => void): Promise<void> {
-    return this.#environment.transact(() => {
-      this.#tables.beginBatch()
-      work()
-      this.#tables.endBatch()
-    })
   }
 
   #expireIfDue(tracked: TrackedSession | undefined, nowMs: number): EndedSession | undefined {

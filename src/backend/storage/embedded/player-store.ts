@@ -13,11 +13,9 @@ import {
   toState,
 } from '../../players/player-row.ts'
 import type { PlayerStore } from '../../players/player-store.ts'
-import type { Environment, ReportSkipped } from './environment.ts'
+import type { Environment, Read, ReportSkipped } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
 import { PlayerRemovals } from './player-removals.ts'
-
-type Read = <T>(operationName: string, deadline: Deadline, read: () => T) => T
 
 const EMPTY_VALUE = Buffer.alloc(0)
 
@@ -38,7 +36,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
   }
 
   async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<PlayerRow> {
-    const { result } = await this.#commit('the score update', deadline, () => {
+    const { result } = await this.#commits.submit('the score update', deadline, () => {
       const row = this.#readRow(id)
       const updated = applyWrite(row, write, stampFor(row, write, nowNanos))
       if (updated === row) return { result: row }
@@ -56,7 +54,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
   }
 
   async #remove(id: string, nowNanos: bigint, deadline: Deadline, erasedThrough?: bigint) {
-    const { removedAt } = await this.#commit('the player removal', deadline, () => {
+    const { removedAt } = await this.#commits.submit('the player removal', deadline, () => {
       const row = this.#readRow(id)
       const removed = applyRemoval(row, nowNanos, erasedThrough)
       return {
@@ -103,19 +101,13 @@ export class EmbeddedPlayerStore implements PlayerStore {
 
   async writeProtectedMetadata(id: string, json: string | undefined, _nowNanos: bigint, deadline: Deadline) {
     const key = hashId(id)
-    await this.#commit('the protected metadata update', deadline, () => ({
+    await this.#commits.submit('the protected metadata update', deadline, () => ({
       write: () => {
         const { protectedMetadata } = this.#environment.tables
         if (json === undefined) protectedMetadata.removeSync(key)
         else protectedMetadata.putSync(key, json)
       },
     }))
-  }
-
-  readonly #commit: GroupCommit['submit'] = (operationName, deadline, decide) => {
-    // This empty read throws if the store is closed.
-    this.#read(operationName, deadline, () => {})
-    return this.#commits.submit(operationName, deadline, decide)
   }
 
   #readRow(id: string): PlayerRow {

@@ -4,11 +4,10 @@ import { type ActiveSession, hasEndedBefore, isUserId, type Session } from '../.
 import type { GroupCommit } from './group-commit.ts'
 import type { PlayerRemovals } from './player-removals.ts'
 import type { SessionTables } from './session-tables.ts'
+import type { Read } from './environment.ts'
 
 /** The maximum number of sessions to erase per transaction. A long transaction would block writes on all servers. */
 const ERASED_PER_COMMIT = 200
-
-type Read = <T>(operationName: string, deadline: Deadline, read: () => T) => T
 
 /** Deletes sessions from the embedded store. LMDB reuses the freed pages, so the file stops growing. */
 export class SessionDeleter {

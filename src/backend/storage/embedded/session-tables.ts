@@ -46,7 +46,7 @@ interface Page<T extends Session> {
 }
 
 /**
- * Stores sessions in LMDB tables. Write methods must run inside a transaction, so that the lists, the pointers and the
+ * Stores sessions in LMDB tables. Write methods must run inside `transact`, so that the lists, the pointers and the
  * counts stay consistent.
  *
  * A session is readable if its ID leads to its row in the user's list. If one of its other rows is damaged, that row is
@@ -149,14 +149,19 @@ export class SessionTables {
   }
 
   /**
-   * Resets the pending changes to the regions' session counts. Nearly every write changes a count, so the changes are
-   * accumulated in memory until `endBatch` writes them.
+   * Runs `work` in a transaction. Nearly every write changes a region's session count, so the changes are accumulated
+   * in memory and written at the end.
    */
-  beginBatch(): void {
-    this.#countDeltas.clear()
+  transact<T>(work: () => T): Promise<T> {
+    return this.#environment.transact(() => {
+      this.#countDeltas.clear()
+      const result = work()
+      this.#writeCounts()
+      return result
+    })
   }
 
-  endBatch(): void {
+  #writeCounts(): void {
     const { regions } = this.#environment.tables
     for (const [region, change] of this.#countDeltas) {
       if (change === 0) continue

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { v4 } from 'uuid'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { ClusterCredentials } from '../../../../src/backend/auth/cluster-credentials.ts'
-import { ClusterSecret, type HasClusterValues } from '../../../../src/backend/regions/cluster-secret.ts'
+import { ClusterSecret } from '../../../../src/backend/regions/cluster-secret.ts'
 import { generateSecret } from '../../../../src/backend/startup/open-access.ts'
 import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
 import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
@@ -70,7 +70,7 @@ function start(store: SessionStore, userId: string) {
 }
 
 /** Reads the credentials as a server would at startup. */
-async function readCredentials({ clusterValues }: HasClusterValues): Promise<ClusterCredentials> {
+async function readCredentials({ clusterValues }: OpenedStore): Promise<ClusterCredentials> {
   return new ClusterCredentials(
     await ClusterSecret.open(clusterValues, generateSecret(), runtime, silentLogger),
   )

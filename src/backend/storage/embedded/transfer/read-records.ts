@@ -59,16 +59,12 @@ function* readSessions(environment: Environment): Records {
       const record = tables.readRecord(sessionId)
       return record ? [record] : []
     })
-  const remove = async (sessionId: string) => {
-    let isUnreadable = false
-    await environment.transact(() => {
-      tables.beginBatch()
-      isUnreadable = !read(sessionId)
+  const remove = (sessionId: string) =>
+    tables.transact(() => {
+      const isUnreadable = !read(sessionId)
       if (isUnreadable) tables.removeUnreadable(sessionId)
-      tables.endBatch()
+      return isUnreadable
     })
-    return isUnreadable
-  }
 
   for (const id of tables.ids())
     yield* read(id) ?? [{ kind: 'unreadable', name: sessionName(id), remove: () => remove(id) }]
@@ -133,15 +129,12 @@ function unreadableRow<K extends Key>(
   { key, value }: { readonly key: K; readonly value: string },
   removeIndexEntries?: () => void,
 ): UnreadableRecord {
-  const remove = async () => {
-    let isUnchanged = false
-    await environment.transact(() => {
-      isUnchanged = table.get(key) === value
-      if (!isUnchanged) return
+  const remove = () =>
+    environment.transact(() => {
+      if (table.get(key) !== value) return false
       table.removeSync(key)
       removeIndexEntries?.()
+      return true
     })
-    return isUnchanged
-  }
   return { kind: 'unreadable', name, remove }
 }

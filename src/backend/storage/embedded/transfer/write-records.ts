@@ -16,11 +16,9 @@ export async function writeRecords(
   const sessions = new SessionTables(environment)
 
   for await (const records of batches)
-    await environment.transact(() => {
+    await sessions.transact(() => {
       rejectFinishedImport(environment)
-      sessions.beginBatch()
       for (const record of records) writeRecord(environment, sessions, record)
-      sessions.endBatch()
     })
 }
 
