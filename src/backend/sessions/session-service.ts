@@ -2,7 +2,15 @@ import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { exitSession, type StartRequest, type StartResult } from './decide.ts'
 import { RegionFullError, SessionEndedError, SessionNotFoundError } from './errors.ts'
-import type { ActiveSessionsQuery, KeepAliveResult, KnownRegions, SessionEvents, SessionPage, SessionStore, UserSessionsQuery } from './ports.ts'
+import type {
+  ActiveSessionsQuery,
+  KeepAliveResult,
+  KnownRegions,
+  SessionEvents,
+  SessionPage,
+  SessionStore,
+  UserSessionsQuery,
+} from './ports.ts'
 import { type EndedSession, MAX_RELOCATIONS_KEPT, type Relocation, type Session } from './session.ts'
 
 /** Runs before each session start. Throw an error to reject the request. */

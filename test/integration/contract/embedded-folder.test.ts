@@ -38,10 +38,7 @@ describe('the embedded store and its data folder', () => {
     await rm(folder, { recursive: true })
   })
 
-  const openStore = (
-    dataDir = folder,
-    sessionSettings = DEFAULT_SESSION_SETTINGS,
-  ): Promise<OpenedStore> =>
+  const openStore = (dataDir = folder, sessionSettings = DEFAULT_SESSION_SETTINGS): Promise<OpenedStore> =>
     openEmbeddedSessionStore({ dataDir, sessionSettings }, runtime, noStoreEvents, silentLogger)
 
   async function rejection(

@@ -1,5 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { toLeasedRow, toDrainRow, toOutageRow, type ServerDescriptor } from '../../../src/backend/regions/discovery/server-registry.ts'
+import {
+  toLeasedRow,
+  toDrainRow,
+  toOutageRow,
+  type ServerDescriptor,
+} from '../../../src/backend/regions/discovery/server-registry.ts'
 import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
 
 type Store = Pick<OpenedStore, 'clusterValues' | 'serverRegistry'>

@@ -13,9 +13,25 @@ import {
   ownedBy,
   type TrackedSession,
   toStartResult,
-  type StartCommand, type StartResult } from '../../sessions/decide.ts'
+  type StartCommand,
+  type StartResult,
+} from '../../sessions/decide.ts'
 import { StoreUnavailableError } from '../errors.ts'
-import { type ActiveSessionsQuery, type ExitResult, type ExpiryQuery, type ExpiryStep, type KeepAliveResult, type RelocationResult, type RetentionQuery, type RetentionStep, type SessionPage, DEFAULT_POLICY, type StorePolicy, type StoreEvents, type UserSessionsQuery } from '../../sessions/ports.ts'
+import {
+  type ActiveSessionsQuery,
+  type ExitResult,
+  type ExpiryQuery,
+  type ExpiryStep,
+  type KeepAliveResult,
+  type RelocationResult,
+  type RetentionQuery,
+  type RetentionStep,
+  type SessionPage,
+  DEFAULT_POLICY,
+  type StorePolicy,
+  type StoreEvents,
+  type UserSessionsQuery,
+} from '../../sessions/ports.ts'
 import {
   type ActiveSession,
   describeSettings,

@@ -5,7 +5,17 @@ import { deletionWriteStatement } from '../deletion/deletion-cql.ts'
 import { insertParams, parseSession, SESSION_CQL, updateParams } from './session-columns.ts'
 import { OWNER_TTL_SECONDS } from './session-owners.ts'
 import type { Statement } from '../connection/statement.ts'
-import { type ActiveEntry, type AuthorityRow, type Decision, type DeletionWrite, isDeletionWrite, type PlainWrite, type PublicRow, type Slot, type SlotChange } from './table-port.ts'
+import {
+  type ActiveEntry,
+  type AuthorityRow,
+  type Decision,
+  type DeletionWrite,
+  isDeletionWrite,
+  type PlainWrite,
+  type PublicRow,
+  type Slot,
+  type SlotChange,
+} from './table-port.ts'
 
 /** The CQL statements that `DriverTables` runs, with their parameter binding and row parsing. */
 

@@ -9,9 +9,27 @@ import {
   expiresAtMs,
   type RelocationCommand,
   type TrackedSession,
-  type StartCommand, type StartResult } from '../../../sessions/decide.ts'
+  type StartCommand,
+  type StartResult,
+} from '../../../sessions/decide.ts'
 import { StoreUnavailableError } from '../../errors.ts'
-import { type AcknowledgedSession, type ActiveSessionsQuery, type ExitResult, type ExpiryQuery, type ExpiryStep, type KeepAliveResult, type RelocationResult, type RetentionQuery, type RetentionStep, type SessionPage, type SessionStore, DEFAULT_POLICY, type StorePolicy, type StoreEvents, type UserSessionsQuery } from '../../../sessions/ports.ts'
+import {
+  type AcknowledgedSession,
+  type ActiveSessionsQuery,
+  type ExitResult,
+  type ExpiryQuery,
+  type ExpiryStep,
+  type KeepAliveResult,
+  type RelocationResult,
+  type RetentionQuery,
+  type RetentionStep,
+  type SessionPage,
+  type SessionStore,
+  DEFAULT_POLICY,
+  type StorePolicy,
+  type StoreEvents,
+  type UserSessionsQuery,
+} from '../../../sessions/ports.ts'
 import {
   type ActiveSession,
   isUserId,
@@ -272,7 +290,9 @@ export class SessionRepository implements SessionStore {
   }
 
   activeRegions(deadline: Deadline): Promise<readonly string[]> {
-    return this.#runCall('listing the regions', deadline, (call) => call.read(() => this.#tables.readRegions()))
+    return this.#runCall('listing the regions', deadline, (call) =>
+      call.read(() => this.#tables.readRegions()),
+    )
   }
 
   expireDue(query: ExpiryQuery, deadline: Deadline): Promise<ExpiryStep> {

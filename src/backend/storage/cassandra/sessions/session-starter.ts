@@ -1,6 +1,15 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Runtime } from '../../../../base/runtime-port.ts'
-import { decideStart, isActive, newSession, type StartCommand, type StartDecision, type StartResult, type StartState, toStartResult } from '../../../sessions/decide.ts'
+import {
+  decideStart,
+  isActive,
+  newSession,
+  type StartCommand,
+  type StartDecision,
+  type StartResult,
+  type StartState,
+  toStartResult,
+} from '../../../sessions/decide.ts'
 import { SessionIdTakenError } from '../../../sessions/errors.ts'
 import type { EndedSession, Session, SessionSettings } from '../../../sessions/session.ts'
 import type { UserQueue } from '../../user-queue.ts'
@@ -10,7 +19,15 @@ import type { DerivedRows } from './derived-rows.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { writeOwners } from './session-owners.ts'
 import type { SessionResolver } from './session-resolver.ts'
-import { type AuthorityRow, type Decision, type DecisionOutcome, EMPTY_SLOT, INSERT_TIMESTAMP_US, type Slot, type TablePort } from './table-port.ts'
+import {
+  type AuthorityRow,
+  type Decision,
+  type DecisionOutcome,
+  EMPTY_SLOT,
+  INSERT_TIMESTAMP_US,
+  type Slot,
+  type TablePort,
+} from './table-port.ts'
 import type { UserAuthority } from './user-authority.ts'
 
 interface SessionStarterDeps {

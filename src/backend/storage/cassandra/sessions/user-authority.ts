@@ -4,7 +4,17 @@ import type { Session, SessionSettings } from '../../../sessions/session.ts'
 import type { Call } from '../connection/call.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { writeOwners } from './session-owners.ts'
-import type { AuthorityRow, Decision, DecisionOutcome, PublicRow, ReadLevel, Slot, SlotChange, TablePort, UserView } from './table-port.ts'
+import type {
+  AuthorityRow,
+  Decision,
+  DecisionOutcome,
+  PublicRow,
+  ReadLevel,
+  Slot,
+  SlotChange,
+  TablePort,
+  UserView,
+} from './table-port.ts'
 
 /** A session's current state. `didChange` is true if this call ended the session or changed its region. */
 export interface ResolvedSession {
