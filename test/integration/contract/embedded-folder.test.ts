@@ -115,7 +115,7 @@ describe('the embedded store and its data folder', () => {
     const store = await openStore()
     await store.close()
     const write = store.players.write('u', { score: 1n, metadata: 'keep' }, 1n, deadline())
-    expect(await rejection(write)).toBe('the session store is closed')
+    expect(await rejection(write)).toBe('the store is closed')
   })
 
   it('[CAS-4] rejects a server with different session settings, and the error shows both', async () => {
