@@ -3,8 +3,8 @@ import { createExpressApp, RESPOND_TO_OPTIONS, sendJson, setFinalHandler } from 
 import { metricsRouter, type MetricsSource } from '../platform/http/metrics-router.ts'
 import { errorHandler } from '../platform/http/middleware/error-handler.ts'
 import { checkHost, checkRequest, defaultHeaders } from '../platform/http/middleware/request-checks.ts'
-import { requestContext } from '../platform/http/middleware/request-context.ts'
-import { requestLog } from '../platform/http/middleware/request-log.ts'
+import { requestContext, type RequestContextDeps } from '../platform/http/middleware/request-context.ts'
+import { requestLog, type RequestLogDeps } from '../platform/http/middleware/request-log.ts'
 import { consoleRouter, type ConsoleRouterDeps } from './api/routes/console.ts'
 import { docsRouter } from './api/routes/docs.ts'
 import { gameFiles } from './api/routes/game-files.ts'
@@ -36,6 +36,8 @@ import type { QueueOverview } from './matchmaking/queue-report.ts'
 
 /** Everything that the middleware and the routers need. `wiring/api.ts` provides it. */
 export type AppDeps = MiddlewareDeps &
+  RequestContextDeps &
+  RequestLogDeps &
   StartsRouterDeps &
   SessionsRouterDeps &
   GuestsRouterDeps &
@@ -70,7 +72,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(checkRequest(MAX_URL_LENGTH), checkHost(allowedHosts(deps.allowedHosts)))
   app.use('/game', gameCors)
 
-  app.use(startsRouter({ starts, access, rateLimiter, loadShedder, ...perRequest }, middleware))
+  app.use(startsRouter({ starts, rateLimiter, access, requestTimeoutMs, runtime }, middleware))
   app.use(sessionsRouter({ sessions, regionNames }, middleware))
   app.use(healthRouter(deps.readiness))
   app.use(playersRouter({ players, scoreWriters }, middleware))

@@ -3,6 +3,7 @@ import { DeadlineExceededError, errorMessage } from '../../base/errors.ts'
 import type { RequestContext } from '../../base/request-context.ts'
 import type { ClusterCredentials } from '../auth/cluster-credentials.ts'
 import {
+  DEADLINE_HEADER,
   EARLIER_ATTEMPTS_HEADER,
   FORWARDED_HEADER,
   IDEMPOTENCY_KEY_HEADER,
@@ -21,20 +22,23 @@ import type {
   ForwardResult,
   IncomingResponse,
   PlacedStartRequest,
+  RegionClient,
   RegionGateway,
   StartAttempt,
 } from '../regions/ports.ts'
 import type { RegionInstance } from '../regions/region.ts'
-import type { StartSender } from './start-sender.ts'
+
+/** A typical start response is about 300 bytes. */
+const MAX_RESPONSE_BYTES = 16 * 1024
 
 /** Forwards a session start to a regional server and validates the response. */
 export class Forwarder implements RegionGateway {
-  readonly #sender: StartSender
+  readonly #client: RegionClient
   readonly #localRegion: string
   readonly #credentials: Pick<ClusterCredentials, 'issue'>
 
-  constructor(sender: StartSender, localRegion: string, credentials: Pick<ClusterCredentials, 'issue'>) {
-    this.#sender = sender
+  constructor(client: RegionClient, localRegion: string, credentials: Pick<ClusterCredentials, 'issue'>) {
+    this.#client = client
     this.#localRegion = localRegion
     this.#credentials = credentials
   }
@@ -63,10 +67,13 @@ export class Forwarder implements RegionGateway {
     context: RequestContext,
   ): Promise<ForwardResult> {
     try {
-      const response = await this.#sender.send(target, this.#sharedHeaders(target), {
-        headers: buildStartHeaders(request, context),
+      const response = await this.#client.send({
+        method: 'POST',
+        url: `${target.baseUrl}/game/start`,
+        headers: this.#buildHeaders(target, request, context),
         body: JSON.stringify(request.forwardedBody),
-        deadline: context.deadline,
+        signal: context.deadline.signal,
+        maxResponseBytes: MAX_RESPONSE_BYTES,
       })
       return checkResponse(response, request)
     } catch (error) {
@@ -78,25 +85,28 @@ export class Forwarder implements RegionGateway {
     }
   }
 
-  /** Returns the headers that all start requests to the target server have in common. */
-  #sharedHeaders({ region, isAuthenticated }: RegionInstance): Record<string, string> {
-    const headers: Record<string, string> = { [FORWARDED_HEADER]: this.#localRegion }
+  #buildHeaders(
+    { region, isAuthenticated }: RegionInstance,
+    request: StartAttempt,
+    { deadline, requestId, trace }: RequestContext,
+  ) {
+    const headers: Record<string, string> = {
+      'content-type': JSON_TYPE,
+      [FORWARDED_HEADER]: this.#localRegion,
+      [REQUEST_ID_HEADER]: requestId,
+      [DEADLINE_HEADER]: String(Math.ceil(deadline.remainingMs())),
+    }
     // Send the credential only to authenticated servers. An unauthenticated server's URL may belong to an
     // attacker.
     if (isAuthenticated) headers['authorization'] = `Bearer ${this.#credentials.issue('forward', region)}`
+    if (request.idempotencyKey === undefined) headers[SESSION_ID_HEADER] = request.sessionId
+    else headers[IDEMPOTENCY_KEY_HEADER] = request.idempotencyKey
+    if (request.earlierAttempts > 0) headers[EARLIER_ATTEMPTS_HEADER] = String(request.earlierAttempts)
+    if (deadline.span) headers[TRACED_HEADER] = 'true'
+    if (trace) headers[TRACEPARENT_HEADER] = trace.traceparent
+    if (trace?.tracestate !== undefined) headers[TRACESTATE_HEADER] = trace.tracestate
     return headers
   }
-}
-
-function buildStartHeaders(request: StartAttempt, { deadline, requestId, trace }: RequestContext) {
-  const headers: Record<string, string> = { [REQUEST_ID_HEADER]: requestId }
-  if (request.idempotencyKey === undefined) headers[SESSION_ID_HEADER] = request.sessionId
-  else headers[IDEMPOTENCY_KEY_HEADER] = request.idempotencyKey
-  if (request.earlierAttempts > 0) headers[EARLIER_ATTEMPTS_HEADER] = String(request.earlierAttempts)
-  if (deadline.span) headers[TRACED_HEADER] = 'true'
-  if (trace) headers[TRACEPARENT_HEADER] = trace.traceparent
-  if (trace?.tracestate !== undefined) headers[TRACESTATE_HEADER] = trace.tracestate
-  return headers
 }
 
 const MAX_LOGGED_LENGTH = 300

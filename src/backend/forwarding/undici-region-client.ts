@@ -1,12 +1,14 @@
-import { StringDecoder } from 'node:string_decoder'
 import { Agent, type Dispatcher } from 'undici'
 import { errorMessage, isError, networkErrorMessage } from '../../base/errors.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type { IncomingResponse, OutgoingRequest, RegionClient } from '../regions/ports.ts'
 import { FORBIDDEN_ADDRESS, allowedLookup, type Resolve } from './forbidden-addresses.ts'
 
-/** When all connections are busy, a request waits until a connection is free or the deadline expires. */
-const CONNECTIONS_PER_SERVER = 128
+/**
+ * Each request in flight needs its own connection, and a start on another continent can take a second. When all
+ * connections are busy, a request waits until one is free or the deadline expires.
+ */
+const CONNECTIONS_PER_SERVER = 1_024
 /** The maximum number of connection pools. Each server has its own pool. */
 const MAX_SERVERS = 1_024
 const CONNECT_TIMEOUT_MS = 2_000
@@ -79,8 +81,6 @@ export class UndiciRegionClient implements RegionClient {
 class ResponseHandler implements Dispatcher.DispatchHandler {
   readonly #signal: AbortSignal
   readonly #maxBytes: number
-  readonly #onChunk: ((text: string) => void) | undefined
-  readonly #decoder = new StringDecoder('utf8')
   readonly #resolve: (response: IncomingResponse) => void
   readonly #reject: (reason: unknown) => void
   readonly #chunks: Buffer[] = []
@@ -90,12 +90,11 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
   #headers: Record<string, string> = {}
 
   constructor(
-    { maxResponseBytes, onChunk, signal }: OutgoingRequest,
+    { maxResponseBytes, signal }: OutgoingRequest,
     resolve: (response: IncomingResponse) => void,
     reject: (reason: unknown) => void,
   ) {
     this.#maxBytes = maxResponseBytes
-    this.#onChunk = onChunk
     this.#resolve = resolve
     this.#reject = reject
     this.#signal = signal
@@ -128,7 +127,6 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
     this.#length += chunk.byteLength
     if (this.#length > this.#maxBytes)
       controller.abort(new Error(`the response is larger than ${this.#maxBytes} bytes`))
-    else if (this.#onChunk && this.#status === 200) this.#onChunk(this.#decoder.write(chunk))
     else this.#chunks.push(chunk)
   }
 

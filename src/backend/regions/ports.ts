@@ -82,8 +82,6 @@ export interface OutgoingRequest {
   readonly signal: AbortSignal
   /** The maximum response size. A longer response is truncated and treated as invalid. */
   readonly maxResponseBytes: number
-  /** If set, the body of a 200 response is streamed to this callback, and the response's `body` field is empty. */
-  readonly onChunk?: (chunk: string) => void
 }
 
 export interface IncomingResponse {

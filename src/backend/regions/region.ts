@@ -33,8 +33,6 @@ export interface RegionRegistration {
   readonly location?: Location
   /** The URL that players use to reach the server. */
   readonly playerUrl?: string
-  /** True for a Gamemesh server. A third-party server implements only `POST /game/start`. */
-  readonly acceptsBatches?: boolean
   /** True if the server authenticated with a cluster credential, or if an operator registered it. */
   readonly isAuthenticated: boolean
 }

@@ -16,7 +16,6 @@ export function describeServer(
     intervalMs: config.registerIntervalMs,
     draining: isStopping,
     isAuthenticated: true,
-    acceptsBatches: true,
     ...(config.capacity !== undefined && { capacity: config.capacity }),
     ...activeCount.current,
     ...(config.location && { location: config.location }),

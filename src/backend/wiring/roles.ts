@@ -3,7 +3,6 @@ import type { GameRegionsView } from '../schemas/player.ts'
 import type { RegionalConfig } from '../config/server-config.ts'
 import { Forwarder } from '../forwarding/forwarder.ts'
 import { RegionHeartbeat } from '../forwarding/region-heartbeat.ts'
-import { StartSender } from '../forwarding/start-sender.ts'
 import { Admission } from '../regions/dispatch/admission.ts'
 import { Breakers } from '../regions/dispatch/breakers.ts'
 import type { KnownServers } from '../regions/discovery/known-servers.ts'
@@ -58,7 +57,7 @@ function composeMain(
   const { region, placementPolicy: policy, mainAcceptsSessions: acceptsSessions } = config
   const breakers = new Breakers(runtime, metrics)
   const placer = new Placer({ regions: servers, policy, sessions: local, breakers, runtime })
-  const gateway = new Forwarder(new StartSender(client, runtime), region, credentials)
+  const gateway = new Forwarder(client, region, credentials)
   return {
     starts: new StartDispatcher({
       placer,

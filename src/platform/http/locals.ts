@@ -21,11 +21,8 @@ export interface RequestLocals {
   userId?: string
   sessionId?: string
   matchId?: string
-  /**
-   * With `quiet`, the request is logged at debug level unless it fails. With `off`, the request produces no log line
-   * and no metrics.
-   */
-  logging: 'normal' | 'quiet' | 'off'
+  /** With `quiet`, the request is logged at debug level unless it fails. */
+  logging: 'normal' | 'quiet'
   /** The route's name in logs and metrics. Defaults to the path of the Express route. */
   routeName?: string
   /** True if another server forwarded the request. The `gamemesh-*` headers are trusted only on forwarded requests. */

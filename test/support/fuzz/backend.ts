@@ -11,17 +11,15 @@ import { ClusterSecret } from '../../../src/backend/regions/cluster-secret.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import type { ClientMessage } from '../../../src/backend/live/protocol.ts'
-import type { IncomingResponse } from '../../../src/backend/regions/ports.ts'
 import { regionList, type registerRequest } from '../../../src/backend/schemas/region.ts'
 import { encodeCursor } from '../../../src/backend/schemas/session-list.ts'
 import type { startRequest } from '../../../src/backend/schemas/session.ts'
-import { BatchResponseParser, NDJSON_TYPE } from '../../../src/backend/schemas/start-batch.ts'
 import { runGamemesh } from '../e2e/gamemesh-process.ts'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../ports.ts'
 import { createEmbedded, expectRoundTrip, exportFrom } from './aftermath/transfer.ts'
 import type { Suite, Target } from './harness.ts'
-import { toJson, toLines, toParameter, toParameters, toQuery } from './mutations.ts'
+import { toJson, toParameter, toParameters, toQuery } from './mutations.ts'
 import { Processes, type Send } from './processes.ts'
 import {
   assertSamePlayer,
@@ -199,18 +197,6 @@ export const backend: Suite<Backend> = {
       const headers = Object.fromEntries(fields)
       const response = await eu('POST /game/start', toJson({ user_id: id }), { ...headers, ...fromMain })
       return !hasTimedOut(response, headers) && isStored(main, response, () => ({ user_id: id }))
-    },
-    async 'POST /game/starts'({ main, eu, fromMain }, mutate, id) {
-      const batch = toLines(mutate([forwardHeaders(id), { user_id: id, region: 'eu' }]))
-      const response = await eu('POST /game/starts', batch, { ...fromMain, 'content-type': NDJSON_TYPE })
-      if (!isAccepted(response)) return false
-      const responses: IncomingResponse[] = []
-      new BatchResponseParser((_index, one) => responses.push(one)).add(response.body)
-      const [headers, body] = batch.split('\n', 2).map((line) => JSON.parse(line || 'null'))
-      const [first] = responses
-      assert.equal(responses.length, batch === '' ? 0 : 1)
-      if (!first || hasTimedOut(first, headers)) return false
-      return isStored(main, first, () => ({ user_id: body.user_id }))
     },
     'POST /api/placement/explain': async ({ main }, mutate, id) =>
       isAccepted(await main('POST /api/placement/explain', toJson(mutate(startBody(id))))),

@@ -116,11 +116,6 @@ export function toJson(value: unknown): string {
   return `{${fields.join(',')}}`
 }
 
-/** One line of NDJSON for each item. */
-export function toLines(value: unknown): string {
-  return (Array.isArray(value) ? value : [value]).map((line) => `${toJson(line)}\n`).join('')
-}
-
 /** A string without its quotes, and any other value as JSON. */
 export function toText(value: unknown): string {
   const json = toJson(value)

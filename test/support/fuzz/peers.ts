@@ -42,7 +42,7 @@ import { plainBoard } from '../backend/score-samples.ts'
 import { newMain } from '../backend/composed-main.ts'
 import { PLAYER } from './backend.ts'
 import type { Suite, Target } from './harness.ts'
-import { toJson, toLines } from './mutations.ts'
+import { toJson } from './mutations.ts'
 import { assertSamePlayer, bodyOf, ENGINE_ERROR, type Exact, isAccepted, parseExactly } from './properties.ts'
 
 const MAIN = '10.0.0.1:7946'
@@ -176,7 +176,6 @@ const createDescriptor = (id: string): Required<ServerDescriptor> => ({
   countedAt: 1,
   draining: false,
   location: { latitude: 52.5, longitude: 13.4 },
-  acceptsBatches: true,
   isAuthenticated: true,
   hasFeeds: true,
   version: '0.1.0',
@@ -205,10 +204,10 @@ const relayedProblem = problemDocument
   .loose()
 
 /** Starts a session in a region that responds with `respond`. Resolves with whether main relayed the response. */
-async function isRelayed(main: Main, id: string, isBatched: boolean, respond: Main['hostile']['respond']) {
+async function isRelayed(main: Main, id: string, isRegion: boolean, respond: Main['hostile']['respond']) {
   // A new address has a closed circuit breaker.
   const region = { region: 'eu', base_url: `http://eu/${id}` }
-  const token = isBatched
+  const token = isRegion
     ? clusterCredentials().issue('register', 'eu')
     : clusterCredentials().issue('operator', 'ann')
   const headers = { authorization: `Bearer ${token}` }
@@ -277,13 +276,13 @@ const targets: Record<string, Target<Main>> = {
       body,
     }))
   },
-  'a batch of responses from a region'(main, mutate, id) {
-    const head = { start: 0, status: 200, headers: { ...JSON_HEADERS, 'retry-after': '1' } }
-    const lines = toLines(mutate([head, sessionOf(id)]))
-    return isRelayed(main, id, true, ({ onChunk }) => {
-      onChunk?.(lines)
-      return { status: 200, headers: {}, body: '' }
-    })
+  'a session from an authenticated region'(main, mutate, id) {
+    const body = toJson(mutate(sessionOf(id)))
+    return isRelayed(main, id, true, () => ({
+      status: 200,
+      headers: { ...JSON_HEADERS, 'retry-after': '1' },
+      body,
+    }))
   },
   async 'a registration response from main'({ runtime, advance }, mutate, id) {
     const body = toJson(

@@ -36,5 +36,5 @@ it('[FUZZ-1] every route that can take a body has a fuzz target', () => {
     'POST /leave',
   ])
   // Guards against a change in Express that would hide the routes of an app.
-  expect(routes).toEqual(expect.arrayContaining(['POST /game/starts', 'POST /api/demo', 'POST /gossip']))
+  expect(routes).toEqual(expect.arrayContaining(['POST /game/start', 'POST /api/demo', 'POST /gossip']))
 })

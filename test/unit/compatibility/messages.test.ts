@@ -139,7 +139,7 @@ function expectEveryKindSent({ sent }: NewerCluster): void {
     'store',
     'views',
     '/api/regions/register',
-    '/game/starts',
+    '/game/start',
   ]
   const kinds = [...requests.flatMap((kind) => [kind, `${kind} response`]), 'changes', 'lease', 'metadata']
   expect([...sent.keys()].toSorted()).toEqual(kinds.toSorted())

@@ -221,14 +221,13 @@ export class NewerCluster {
 
   #client(): RegionClient {
     return {
-      send: async ({ method, url, headers, body = '', onChunk }) => {
+      send: async ({ method, url, headers, body = '' }) => {
         const { hostname, pathname } = new URL(url)
         const response = await this.#http(hostname).handle({
           method,
           target: pathname,
           headers: { ...headers, host: hostname, 'gamemesh-added-later': 'yes' },
           body: this.#extendLines(pathname, body),
-          onChunk: (chunk) => onChunk?.(this.#extendLines(`${pathname} response`, chunk)),
         })
         return { ...response, body: this.#extendLines(`${pathname} response`, response.body) }
       },

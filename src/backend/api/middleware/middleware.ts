@@ -118,7 +118,7 @@ export const requireWebSocket: RequestHandler = (req, _res, next) => {
 }
 
 /** Adds the fields that help a client recover from a rejected session start. */
-export const sessionProblemDetails: ExtendProblem = (error) => {
+const sessionProblemDetails: ExtendProblem = (error) => {
   if (error instanceof ActiveSessionExistsError)
     return { session_id: error.session.sessionId, region: error.session.region }
   if (error instanceof RegionNotFoundError)

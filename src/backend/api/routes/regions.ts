@@ -145,8 +145,6 @@ function parseRegistration(body: unknown, caller: Caller): RegionRegistration {
     intervalMs: fields.interval_seconds * 1000,
     draining: fields.draining,
     isAuthenticated: caller.kind === 'region' || caller.kind === 'operator',
-    // A caller with a region's credential is a Gamemesh server, and only Gamemesh servers accept batches.
-    acceptsBatches: caller.kind === 'region',
     ...(fields.capacity !== undefined && { capacity: fields.capacity }),
     ...(fields.active_sessions !== undefined && { activeSessions: fields.active_sessions }),
     ...(fields.counted_at !== undefined && { countedAt: fields.counted_at }),

@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http'
+import type { Request, RequestHandler } from 'express'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { checkUser } from '../../../platform/http/callers.ts'
 import {
@@ -20,15 +21,9 @@ import type { Authenticator } from '../../../platform/http/middleware/auth.ts'
 import { IDEMPOTENCY_KEY, startRequest, toStartRequest } from '../../schemas/session.ts'
 import { validate } from './validate.ts'
 
-/** A session start request: either an Express request or one entry of a batch. */
-export interface StartMessage {
-  readonly headers: IncomingHttpHeaders
-  readonly body: unknown
-}
-
 /** Validates the body and headers of a session start request, and chooses the session ID. */
 export function parseStart(
-  { headers, body }: StartMessage,
+  { headers, body }: Request,
   locals: RequestLocals,
   runtime: Runtime,
 ): PlacedStartRequest {
@@ -97,14 +92,13 @@ export interface ForwardingDeps {
  * server's deadline. When authentication is off, a client can forge the forwarding headers, but the headers affect only
  * that client's own request.
  */
-export function detectForwarding(
-  headers: IncomingHttpHeaders,
-  locals: RequestLocals,
-  { access, requestTimeoutMs }: ForwardingDeps,
-): void {
-  const isTrusted = locals.caller.kind === 'main' || !access.requiresCredential(['main'])
-  locals.isForwarded = isTrusted && isRegionName(getHeader(headers, FORWARDED_HEADER) ?? '')
-  const remainingMs = getHeader(headers, DEADLINE_HEADER) ?? ''
-  if (locals.isForwarded && POSITIVE_INTEGER.test(remainingMs))
-    locals.timeoutMs = Math.min(requestTimeoutMs, Math.max(MIN_TIMEOUT_MS, Number(remainingMs)))
+export function detectForwarding({ access, requestTimeoutMs }: ForwardingDeps): RequestHandler {
+  return ({ headers }, { locals }, next) => {
+    const isTrusted = locals.caller.kind === 'main' || !access.requiresCredential(['main'])
+    locals.isForwarded = isTrusted && isRegionName(getHeader(headers, FORWARDED_HEADER) ?? '')
+    const remainingMs = getHeader(headers, DEADLINE_HEADER) ?? ''
+    if (locals.isForwarded && POSITIVE_INTEGER.test(remainingMs))
+      locals.timeoutMs = Math.min(requestTimeoutMs, Math.max(MIN_TIMEOUT_MS, Number(remainingMs)))
+    next()
+  }
 }

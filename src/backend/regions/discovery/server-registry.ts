@@ -19,7 +19,6 @@ const registrationFields = {
   draining: z.boolean(),
   // Unknown fields must be dropped, because a location is copied into API responses as is.
   location: z.object({ latitude: z.number(), longitude: z.number() }).refine(isValidLocation).exactOptional(),
-  acceptsBatches: z.boolean().exactOptional(),
   isAuthenticated: z.boolean(),
 } satisfies Record<keyof RegionRegistration, z.ZodType>
 

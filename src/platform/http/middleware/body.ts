@@ -81,7 +81,7 @@ export function rawBody(options: {
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 
 /** `parse` reports invalid JSON by throwing or by returning undefined. */
-export function parseJsonBytes(bytes: Uint8Array, parse: (json: string) => unknown = JSON.parse): unknown {
+function parseJsonBytes(bytes: Uint8Array, parse: (json: string) => unknown = JSON.parse): unknown {
   let value: unknown
   try {
     value = parse(utf8.decode(bytes))
@@ -101,7 +101,7 @@ export function parseJsonObject(bytes: Uint8Array, parse: (json: string) => unkn
   return body
 }
 
-export function checkJsonObject(body: unknown): asserts body is object {
+function checkJsonObject(body: unknown): asserts body is object {
   if (!isObject(body)) throw notAnObject()
   if (isDeeperThan(body, MAX_BODY_DEPTH)) throw tooDeep()
 }

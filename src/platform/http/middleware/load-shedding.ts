@@ -80,7 +80,7 @@ export class LoadShedder {
 
     const queue = priority === 'high' ? this.#highPriorityQueue : this.#queue
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
-    await (locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(queue, locals))
+    await (locals.isForwarded ? this.#detectDisconnects() : this.#waitInQueue(queue, locals))
     if (isDisconnected()) this.#rejectRequest(locals, false)
   }
 
@@ -108,7 +108,7 @@ export class LoadShedder {
    * The wait prevents duplicate sessions. While this process is paused, the main server may abandon a start request and
    * retry it on another server. The abandoned request is still in the socket buffer when this process resumes.
    */
-  async detectDisconnects(): Promise<void> {
+  async #detectDisconnects(): Promise<void> {
     await this.#nextTurn()
     await this.#nextTurn()
   }

@@ -34,7 +34,7 @@ export interface RequestTracer {
 }
 
 /**
- * The request fields used for logging and tracing. Both Express requests and the items of a batched start request have
+ * The request fields used for logging and tracing. Both Express requests and moves on a socket have
  * these fields.
  */
 export interface RequestHead {

@@ -65,7 +65,6 @@ function startTiming(
   const { remoteAddress } = req.socket
   return (status) => {
     const { caller, span, logging } = locals
-    if (logging === 'off') return
     const ms = runtime.monotonicNowMs() - startedAtMs
     const method = STANDARD_METHODS.has(req.method) ? req.method : 'other'
     const path = routeName(req, locals)

@@ -42,9 +42,8 @@ it('[EXT-2] a start request that is sent directly to a region does not bypass th
   await start('banned-403-direct', 'us').expect(403)
 })
 
-it('[EXT-2] main relays every 4xx response, including those in a batch, without trying another region', async () => {
+it('[EXT-2] main relays every 4xx response without trying another region', async () => {
   const statuses = [400, 401, 403, 404, 409, 429, 451]
-  // Concurrent starts share a batch.
   const users = statuses.flatMap((status) => ['a', 'b', 'c'].map((name) => `banned-${status}-${name}`))
   const responses = await Promise.all(users.map((user) => start(user)))
   for (const [index, { status, headers, body }] of responses.entries()) {

@@ -54,39 +54,19 @@ describe('requests to other servers', () => {
     expect(requestedUrls).toEqual(['/moved'])
   })
 
-  it.each(['ends', 'breaks off'])(
-    '[FWD-25] stream each chunk of a response immediately, until the response %s',
-    async (end) => {
-      client = new UndiciRegionClient()
-      const pieces: string[] = []
-      let onPiece = () => {}
-      const piece = () => new Promise<void>((resolve) => (onPiece = resolve))
-      const pending = client.send({
-        method: 'POST',
-        url: `http://127.0.0.1:${port}/pieces`,
-        headers: {},
-        signal: new AbortController().signal,
-        maxResponseBytes: 100,
-        onChunk: (text) => {
-          pieces.push(text)
-          onPiece()
-        },
-      })
-      const response = await eventually('the request is there', async () => open.pop())
-      const bytes = Buffer.from('eins, zwölf')
-      const first = piece()
-      // Split in the middle of a multibyte character.
-      response.write(bytes.subarray(0, 9))
-      await first
-      expect(pieces).toEqual(['eins, zw'])
-      const second = piece()
-      response.write(bytes.subarray(9))
-      await second
-      expect(pieces.join('')).toBe('eins, zwölf')
-      if (end === 'ends') response.end()
-      else response.destroy()
-      if (end === 'ends') expect(await pending).toMatchObject({ status: 200, body: '' })
-      else await expect(pending).rejects.toMatchObject({ stateChanged: 'unknown' })
-    },
-  )
+  it('[FWD-25] have an unknown outcome if the response breaks off', async () => {
+    client = new UndiciRegionClient()
+    const pending = get('127.0.0.1', '/pieces')
+    const response = await eventually('the request is there', async () => open.pop())
+    response.write('{', () => response.destroy())
+    await expect(pending).rejects.toMatchObject({ stateChanged: 'unknown' })
+  })
+
+  it('do not wait for each other in a burst', async () => {
+    client = new UndiciRegionClient()
+    const pending = Array.from({ length: 150 }, () => get('127.0.0.1', '/pieces'))
+    await eventually('every request is there', async () => open.length === pending.length)
+    for (const response of open.splice(0)) response.end()
+    expect(await Promise.all(pending)).toMatchObject(pending.map(() => ({ status: 200 })))
+  })
 })

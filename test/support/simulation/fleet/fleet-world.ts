@@ -1,7 +1,6 @@
 import type { Logger } from '../../../../src/base/logger-port.ts'
 import { type RandomStream, seededStream } from '../../../../src/base/rng.ts'
 import { REQUEST_ID_HEADER, SESSION_ID_HEADER } from '../../../../src/platform/http/headers.ts'
-import { parseStartBatch, START_BATCH_PATH } from '../../../../src/backend/schemas/start-batch.ts'
 import type { OutgoingRequest } from '../../../../src/backend/regions/ports.ts'
 import { Links } from '../../../../src/lab/simulator/world/links.ts'
 import { EPOCH_MS, Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
@@ -35,13 +34,7 @@ function parseOperationNumber(requestId = ''): number {
  * this one.
  */
 function hasUnkeyedForward(request: OutgoingRequest): boolean {
-  return extractHeaders(request).some((headers) => headers[SESSION_ID_HEADER] !== undefined)
-}
-
-/** Returns the headers of each start request in a batch. For any other request, returns the request's own headers. */
-function extractHeaders({ url, headers, body = '' }: OutgoingRequest): OutgoingRequest['headers'][] {
-  if (!url.endsWith(START_BATCH_PATH)) return [headers]
-  return parseStartBatch(Buffer.from(body)).map((start) => start.headers)
+  return request.headers[SESSION_ID_HEADER] !== undefined
 }
 
 export interface FleetResult {
@@ -122,11 +115,9 @@ export class FleetWorld {
       trace: this.trace,
       injectedFaults,
       mayRepeat: (request) => plan.sessionSettings.policy !== 'allow' || !hasUnkeyedForward(request),
-      onRepeated: (request) => {
-        for (const headers of extractHeaders(request)) {
-          const operation = this.history.operations[parseOperationNumber(headers[REQUEST_ID_HEADER])]
-          if (operation) operation.isRepeated = true
-        }
+      onRepeated: ({ headers }) => {
+        const operation = this.history.operations[parseOperationNumber(headers[REQUEST_ID_HEADER])]
+        if (operation) operation.isRepeated = true
       },
     })
   }

@@ -1,10 +1,4 @@
-import { parseStartBatch, START_BATCH_PATH } from '../../../../src/backend/schemas/start-batch.ts'
 import { RegionUnreachableError } from '../../../../src/backend/regions/errors.ts'
-import type {
-  IncomingResponse,
-  OutgoingRequest,
-  RegionClient,
-} from '../../../../src/backend/regions/ports.ts'
 import { ActiveSessionExistsError } from '../../../../src/backend/sessions/errors.ts'
 import type { ActiveSession, SessionSettings } from '../../../../src/backend/sessions/session.ts'
 import type {
@@ -15,7 +9,7 @@ import type {
 import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
-import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
+import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import { ASYNC_BUGS } from './async-bugs.ts'
 import { CLOCK_BUGS } from './clock-bugs.ts'
 import { PRESENCE_BUGS } from './presence-bugs.ts'
@@ -183,53 +177,42 @@ const TABLE_BUGS: readonly PlantedBug[] = [
   },
 ]
 
-type Send = (request: OutgoingRequest, client: RegionClient) => Promise<IncomingResponse>
-
-/** Intercepts the batches of start requests that a main server sends. */
-function onBatch(sendBatch: Send): Sabotage {
-  return {
-    client: (client) =>
-      withMethods(client, {
-        send: (request) =>
-          request.url.endsWith(START_BATCH_PATH) ? sendBatch(request, client) : client.send(request),
-      }),
-  }
-}
-
-/**
- * With this many clients, some starts share a batch. The main server discards another user's session, but it relays a
- * rejection, so a swap is visible under the `reject` policy.
- */
-const SHARED_BATCHES: Partial<FleetPlan> = {
-  ...RACING_CLIENTS,
-  sessionSettings: { policy: 'reject', ttlMs: 0 },
-  regionCount: 2,
-  clientCount: 30,
-}
-
-const BATCH_BUGS: readonly PlantedBug[] = [
+const FORWARDING_BUGS: readonly PlantedBug[] = [
   {
-    name: 'the responses in a batch are swapped',
+    name: "the main server relays another user's rejection",
     rule: 'a rejection refers to a session that the user never had',
-    plan: SHARED_BATCHES,
-    plant: () =>
-      onBatch((request, client) => {
-        if (parseStartBatch(Buffer.from(request.body ?? '')).length < 2) return client.send(request)
-
-        const swapFirstTwo = (text: string) =>
-          text.replace(/(?<=^\{"start":)[01]\b/gm, (index) => (index === '0' ? '1' : '0'))
-        return client.send({ ...request, onChunk: (text) => request.onChunk?.(swapFirstTwo(text)) })
-      }),
+    plan: {
+      ...RACING_CLIENTS,
+      sessionSettings: { policy: 'reject', ttlMs: 0 },
+      regionCount: 2,
+      clientCount: 30,
+    },
+    plant: () => ({
+      client(client) {
+        let firstBody: string | undefined
+        return withMethods(client, {
+          async send(request) {
+            const response = await client.send(request)
+            return response.status === 409 ? { ...response, body: (firstBody ??= response.body) } : response
+          },
+        })
+      },
+    }),
   },
   {
-    name: 'an interrupted batch counts as rejected',
+    name: 'an interrupted start counts as rejected',
     rule: 'a start reported that it had no effect, but it created a session',
-    plant: () =>
-      onBatch(async (request, client) => {
-        // The network interrupts too few batches, so every batch loses its responses.
-        await client.send({ ...request, onChunk: () => {} }).catch(() => {})
-        throw new RegionUnreachableError('the batch was rejected', { stateChanged: 'no' })
-      }),
+    plant: () => ({
+      client: (client) =>
+        withMethods(client, {
+          async send(request) {
+            if (!request.url.endsWith('/game/start')) return client.send(request)
+            // The network interrupts too few starts, so every forwarded start loses its response.
+            await client.send(request).catch(() => {})
+            throw new RegionUnreachableError('the start was rejected', { stateChanged: 'no' })
+          },
+        }),
+    }),
     plan: {
       clientsPerUser: 1,
       clientCount: 18,
@@ -325,7 +308,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...RELOCATION_BUGS,
   ...TABLE_BUGS,
   ...SERVER_BUGS,
-  ...BATCH_BUGS,
+  ...FORWARDING_BUGS,
   ...LIVE_BUGS,
   ...SITE_BUGS,
   ...DELETION_BUGS,

@@ -128,13 +128,6 @@ const GARBAGE: IncomingResponse = {
   body: '{"session_id":"',
 }
 
-/** These faults drop the entire response, including every chunk of a streamed response. */
-const SILENCED: ReadonlySet<RequestFault> = new Set([
-  'reset before the response',
-  'lost its response',
-  'got a corrupt response',
-])
-
 /** One request and its response. */
 class Exchange {
   readonly #network: SimNetwork
@@ -144,8 +137,6 @@ class Exchange {
   readonly #resolve: (received: IncomingResponse) => void
   readonly #reject: (error: unknown) => void
   #isOver = false
-  /** The arrival time of the most recently sent response chunk. */
-  readonly #returnPath = { atMs: 0 }
   /** Notifies the server that the client has disconnected. */
   #onDisconnect: (() => void) | undefined
   #removeListeners = () => {}
@@ -195,7 +186,6 @@ class Exchange {
       target: `${this.#url.pathname}${this.#url.search}`,
       headers: { host: this.#url.host, ...this.#request.headers },
       body: this.#request.body,
-      onChunk: (chunk) => simProcess.isAlive && this.#sendText(chunk, fault),
       onDisconnect: (onDisconnect) => {
         this.#onDisconnect = () => simProcess.deliver(onDisconnect)
         if (this.#isOver) onDisconnect()
@@ -218,18 +208,6 @@ class Exchange {
       this.#end(() => {
         this.#network.deps.trace.add(this.#from.name, `receives ${received.status} ${received.body}`)
         this.#resolve(received)
-      }),
-    )
-  }
-
-  /** Sends one chunk of a streamed response. */
-  #sendText(text: string, fault: DrawnFault | undefined): void {
-    if (fault && SILENCED.has(fault.kind)) return
-    this.#travelToClient(() =>
-      this.#from.deliver(() => {
-        if (this.#isOver) return
-        this.#network.deps.trace.add(this.#from.name, `receives ${text}`)
-        this.#request.onChunk?.(text)
       }),
     )
   }
@@ -264,16 +242,14 @@ class Exchange {
     this.#travel(this.#from.name, this.#url.hostname, arrive)
   }
 
-  /** Delivers response chunks in order. After a chunk is lost, no later chunk arrives. */
   #travelToClient(arrive: () => void): void {
-    this.#travel(this.#url.hostname, this.#from.name, arrive, this.#returnPath)
+    this.#travel(this.#url.hostname, this.#from.name, arrive)
   }
 
-  #travel(from: string, to: string, arrive: () => void, before = { atMs: 0 }): void {
+  #travel(from: string, to: string, arrive: () => void): void {
     const { links, scheduler, injectedFaults } = this.#network.deps
     const ms = links.travelMs(from, to)
     if (ms === undefined) injectedFaults.add('message lost or blocked')
-    before.atMs = Math.max(before.atMs, scheduler.nowMs + (ms ?? Infinity))
-    if (before.atMs < Infinity) scheduler.at(before.atMs, arrive)
+    else scheduler.after(ms, arrive)
   }
 }

@@ -30,7 +30,6 @@ describe('POST /api/regions/register', () => {
         intervalMs: 30_000,
         draining: false,
         isAuthenticated: false,
-        acceptsBatches: false,
       },
     ])
   })
@@ -57,7 +56,6 @@ describe('POST /api/regions/register', () => {
         activeSessions: 7,
         draining: true,
         isAuthenticated: false,
-        acceptsBatches: false,
         location,
       },
     ])

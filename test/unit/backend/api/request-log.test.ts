@@ -1,9 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { NDJSON_TYPE, START_BATCH_PATH } from '../../../../src/backend/schemas/start-batch.ts'
 import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
 import type { RegionClient } from '../../../../src/backend/regions/ports.ts'
-import { clusterCredentials } from '../../../support/cluster-credentials.ts'
 import { newMain } from '../../../support/backend/composed-main.ts'
 import {
   bearer,
@@ -16,8 +14,6 @@ import {
 } from '../../../support/backend/api-fixture.ts'
 
 const KEY = 'the secret of the login service 01'
-const OTHER_ID = SESSION_ID.replace(/0$/, '9')
-const credentials = clusterCredentials()
 
 const requestLines = (lines: LogLine[]) => lines.filter(({ message }) => message === 'request')
 
@@ -38,21 +34,6 @@ describe('the log line of a start request', () => {
     const headers = { 'gamemesh-forwarded': 'main', 'gamemesh-session-id': SESSION_ID }
     await post(app, '/game/start', { user_id: 'ann' }, headers)
     expect(logged(lines)).toEqual([[201, 'ann', SESSION_ID]])
-  })
-
-  it('[TEL-3] includes the user and session IDs for each request in a batch', async () => {
-    const { app, lines } = newMain()
-    const toLines = (userId: string, sessionId: string) =>
-      `{"gamemesh-session-id":"${sessionId}"}\n{"user_id":"${userId}"}\n`
-    await request(app)
-      .post(START_BATCH_PATH)
-      .set({ 'gamemesh-forwarded': 'main', ...bearer(credentials.issue('forward', 'main')) })
-      .type(NDJSON_TYPE)
-      .send(toLines('ann', SESSION_ID) + toLines('bob', OTHER_ID))
-    expect(logged(lines)).toEqual([
-      [201, 'ann', SESSION_ID],
-      [201, 'bob', OTHER_ID],
-    ])
   })
 
   it('[TEL-3] includes the user and session IDs on both servers when main forwards the request', async () => {

@@ -2,7 +2,6 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import type { Span } from '../../../../src/base/tracer-port.ts'
 import { Forwarder } from '../../../../src/backend/forwarding/forwarder.ts'
-import { StartSender } from '../../../../src/backend/forwarding/start-sender.ts'
 import type { RequestTracer } from '../../../../src/platform/http/middleware/request-context.ts'
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
@@ -111,11 +110,7 @@ describe('the trace of a forwarded start request', () => {
         mayRepeat: false,
         earlierAttempts: 0,
       } as const
-      await new Forwarder(new StartSender(client, runtime), 'main', credentials).forwardStart(
-        EU,
-        request,
-        context,
-      )
+      await new Forwarder(client, 'main', credentials).forwardStart(EU, request, context)
       expect(sent[0]?.['traceparent']).toBe(isTraced ? '00-t1.0' : TRACEPARENT)
       expect(sent[0]?.['gamemesh-traced']).toBe(isTraced ? 'true' : undefined)
       expect(span.calls.map(([name, call]) => [name, call.ended])).toEqual(

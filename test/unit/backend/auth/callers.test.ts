@@ -1,7 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Express } from 'express'
 import { createSigner } from 'fast-jwt'
-import { START_BATCH_PATH } from '../../../../src/backend/schemas/start-batch.ts'
 import { serverToken } from '../../../../src/backend/matches/hosting/tokens.ts'
 import { clusterCredentials } from '../../../support/cluster-credentials.ts'
 import { bearer, get, JSON_HEADERS, post, SESSION_ID, upgrade } from '../../../support/backend/api-fixture.ts'
@@ -219,9 +218,8 @@ describe('a game server', () => {
     expect(lines.at(-1)).toMatchObject({ path: '/game/exit', game_server: 'arena', user_id: 'bob' })
   })
 
-  it('[ACC-36] cannot send a batch of start requests, or authenticate on the console socket', async () => {
+  it('[ACC-36] cannot authenticate on the console socket', async () => {
     const { app, advance } = newMain({}, KEY)
-    expect((await post(app, START_BATCH_PATH, {}, headers)).status).toBe(403)
     const client = new Client()
     client.listener = (await upgrade(app, '/api/console', {})).accept?.(client)
     client.say({ token })

@@ -2,7 +2,6 @@ import { describe, expect, it } from '@jest/globals'
 import { DeadlineExceededError } from '../../../../src/base/errors.ts'
 import { RegionUnreachableError } from '../../../../src/backend/regions/errors.ts'
 import { Forwarder } from '../../../../src/backend/forwarding/forwarder.ts'
-import { StartSender } from '../../../../src/backend/forwarding/start-sender.ts'
 import type {
   IncomingResponse,
   OutgoingRequest,
@@ -61,7 +60,7 @@ async function forward(reply: IncomingResponse | Error, change: Partial<StartAtt
     },
     close: async () => {},
   }
-  const forwarder = new Forwarder(new StartSender(client, runtime), 'main', clusterCredentials())
+  const forwarder = new Forwarder(client, 'main', clusterCredentials())
   const trace = { traceparent: '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01', tracestate: 'a=b' }
   const result = await forwarder.forwardStart(
     target,
