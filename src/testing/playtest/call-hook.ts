@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import type { OnTask, TaskRequest } from '../../backend/matches/tasks/on-task.ts'
-import { TASK_TIMEOUT_MS } from '../../backend/matches/tasks/task-runner.ts'
-import { serializeAnswer } from '../../backend/matches/tasks/task.ts'
+import { serializeAnswer, TASK_TIMEOUT_MS } from '../../backend/matches/tasks/task.ts'
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 
 /** Calls the studio's hook with a server's limits. Returns a copy of the answer, because the hook may reuse its objects. */

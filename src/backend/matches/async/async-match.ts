@@ -1,7 +1,6 @@
 // An asynchronous match lasts for weeks, and no server follows it unless a member has it open. This file has its limits.
 // `../policy.ts` compares it with a live match, `downtime.ts` keeps its clock, and `match-watchers.ts` delivers its changes.
-import type { RulesMatch } from '../match.ts'
-import { nextVersion } from '../versioned-rows.ts'
+import type { OpenTurn, RulesMatch } from '../match.ts'
 
 const DAY_MS = 24 * 3_600_000
 
@@ -35,7 +34,7 @@ export function postponeExpiry(match: RulesMatch): RulesMatch {
   return { ...match, expiresAtMs: Math.min(clock.settledAtMs + MAX_IDLE_MS, latestMs) }
 }
 
-/** Records that the next write opens a turn, which makes a notification due. */
-export function openTurn(match: RulesMatch, nowMs: number): RulesMatch {
-  return match.isAsync ? { ...match, openTurn: { version: nextVersion(match), atMs: nowMs } } : match
+/** Records a new turn, which makes a notification due. */
+export function openTurn(match: RulesMatch, turn: OpenTurn): RulesMatch {
+  return match.isAsync ? { ...match, openTurn: turn } : match
 }

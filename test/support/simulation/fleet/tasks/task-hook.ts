@@ -1,5 +1,5 @@
 import type { OnTask } from '../../../../../src/backend/matches/tasks/on-task.ts'
-import { TASK_TIMEOUT_MS } from '../../../../../src/backend/matches/tasks/task-runner.ts'
+import { TASK_TIMEOUT_MS } from '../../../../../src/backend/matches/tasks/task.ts'
 import { MAX_TASK_BYTES } from '../../../../../src/backend/matches/tasks/task.ts'
 import { between } from '../../../../../src/base/rng.ts'
 import type { Runtime } from '../../../../../src/base/runtime-port.ts'
