@@ -1,12 +1,12 @@
 import { expect } from '@jest/globals'
 import * as fc from 'fast-check'
 import { v4 } from 'uuid'
-import { ENTRY_TTL_MS, type EntryTable, type MatchTable } from '../../src/backend/matches/ports.ts'
-import { isUserId } from '../../src/backend/sessions/session.ts'
-import { MAX_KEY_BYTES } from '../../src/backend/storage/keys.ts'
-import type { OpenedStore } from '../../src/backend/storage/opened-store.ts'
-import { Deadline } from '../../src/base/runtime-port.ts'
-import { msToNanos } from '../../src/mesh/crdt/hlc.ts'
+import { ENTRY_TTL_MS, type EntryTable, type MatchTable } from '#src/backend/matches/ports.ts'
+import { isUserId } from '#src/backend/sessions/session.ts'
+import { MAX_KEY_BYTES } from '#src/backend/storage/keys.ts'
+import type { OpenedStore } from '#src/backend/storage/opened-store.ts'
+import { Deadline } from '#src/base/runtime-port.ts'
+import { msToNanos } from '#src/mesh/crdt/hlc.ts'
 import { hostileString } from './hostile-strings.ts'
 
 const ROW_TABLES: readonly MatchTable[] = ['tickets', 'matches', 'match_cursors', 'match_values']

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { stripTypeScriptTypes } from 'node:module'
 import { join, posix } from 'node:path'
-import { assert } from '../../src/base/errors.ts'
+import { assert } from '#src/base/errors.ts'
 
 /** A page with more modules than this has probably imported server code by accident. */
 const MAX_MODULES = 200

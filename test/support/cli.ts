@@ -1,7 +1,7 @@
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
-import { runCli } from '../../src/cli/run-cli.ts'
+import { runCli } from '#src/cli/run-cli.ts'
 
 export interface CliResult {
   readonly status: number

@@ -1,5 +1,5 @@
 // A rules module for tests. It has a chess clock, and a player who stays away forfeits.
-import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/index.ts'
 
 export const CLOCK_MS = 20_000
 const FORFEIT_MS = 8_000

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { errorMessage } from '../../src/base/errors.ts'
+import { errorMessage } from '#src/base/errors.ts'
 import type { ProviderFailure } from './cassandra/cluster.ts'
 
 /** Names the Compose command to test, such as `docker compose`. If it is set, a missing engine fails the tests. */

@@ -1,4 +1,4 @@
-import type { ReportDiscard } from '../../src/base/discards.ts'
+import type { ReportDiscard } from '#src/base/discards.ts'
 
 /** For tests whose servers all run this version, and so must be able to read everything. */
 export const failOnDiscard: ReportDiscard = (kind) => {

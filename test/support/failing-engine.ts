@@ -1,6 +1,6 @@
 import { afterEach } from '@jest/globals'
-import { Engine } from '../../src/mesh/engine/engine.ts'
-import type { Input } from '../../src/mesh/engine/port.ts'
+import { Engine } from '#src/mesh/engine/engine.ts'
+import type { Input } from '#src/mesh/engine/port.ts'
 
 type ShouldThrow = (node: string, input: Input) => boolean
 

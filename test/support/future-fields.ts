@@ -1,4 +1,4 @@
-import { isObject } from '../../src/base/exact-json.ts'
+import { isObject } from '#src/base/exact-json.ts'
 
 /** The name of the field that a newer version has added, and the start of each of its values. */
 export const FUTURE = 'fromTheFuture'

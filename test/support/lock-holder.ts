@@ -6,7 +6,7 @@
 import { readSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { open } from 'lmdb'
-import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
+import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
 
 const STDIN = 0
 const STDOUT = 1

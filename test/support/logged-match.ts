@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { connect } from '../../src/client/index.ts'
+import { connect } from '#src/client/index.ts'
 import type { InProcessCluster } from './cluster.ts'
 
 /** With this many players, `fillPage` never waits for the limit on moves per second. */

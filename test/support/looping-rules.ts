@@ -1,5 +1,5 @@
 // A rules module for tests. A move names the step that loops forever from then on, or is an ordinary `count`.
-import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/index.ts'
 
 export type Step = 'move' | 'timer' | 'view'
 

@@ -1,7 +1,7 @@
-import { Scheduler } from '../../src/lab/simulator/world/scheduler.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 import { SimClock } from './simulation/world/sim-clock.ts'
 import { SimProcess, simRuntime } from './simulation/world/sim-process.ts'
-import type { Runtime } from '../../src/base/runtime-port.ts'
+import type { Runtime } from '#src/base/runtime-port.ts'
 
 export interface ManualRuntime {
   readonly runtime: Runtime

@@ -3,12 +3,12 @@ import {
   type MatchmakingCluster,
   type MatchmakingDeps,
   type MatchmakingPorts,
-} from '../../src/backend/wiring/matchmaking.ts'
-import type { MatchStore, VersionedRow } from '../../src/backend/matches/ports.ts'
-import type { Queue, Queues } from '../../src/backend/matchmaking/queue.ts'
-import { MAX_LIMIT } from '../../src/backend/storage/adaptive-limit.ts'
-import { silentLogger } from '../../src/base/logger-port.ts'
-import type { Runtime } from '../../src/base/runtime-port.ts'
+} from '#src/backend/wiring/matchmaking.ts'
+import type { MatchStore, VersionedRow } from '#src/backend/matches/ports.ts'
+import type { Queue, Queues } from '#src/backend/matchmaking/queue.ts'
+import { MAX_LIMIT } from '#src/backend/storage/adaptive-limit.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { Runtime } from '#src/base/runtime-port.ts'
 import { failOnDiscard } from './discards.ts'
 
 export const IDLE_STORE_LIMIT = {

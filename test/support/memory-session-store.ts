@@ -1,10 +1,10 @@
-import { silentLogger } from '../../src/base/logger-port.ts'
-import type { Runtime } from '../../src/base/runtime-port.ts'
-import { DEFAULT_SESSION_SETTINGS } from '../../src/backend/sessions/session.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { Runtime } from '#src/base/runtime-port.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
 import {
   type RepositoryDeps,
   SessionRepository,
-} from '../../src/backend/storage/cassandra/sessions/session-repository.ts'
+} from '#src/backend/storage/cassandra/sessions/session-repository.ts'
 import { type ReadView, SimDatabase } from './simulation/fleet/database/sim-database.ts'
 import { SimTables, type StatementRunner } from './simulation/fleet/database/sim-tables.ts'
 import { ALL_REPLICAS, type Consistency } from './simulation/fleet/database/sites.ts'

@@ -1,4 +1,4 @@
-import type { ClusterValues } from '../../src/backend/regions/cluster-secret.ts'
+import type { ClusterValues } from '#src/backend/regions/cluster-secret.ts'
 
 /** An in-memory implementation of a store's shared values. */
 export class MemoryValues implements ClusterValues {

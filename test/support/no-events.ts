@@ -1,5 +1,5 @@
-import type { GossiperEvents } from '../../src/gossiper/events.ts'
-import type { KnownRegions, SessionEvents, StoreEvents } from '../../src/backend/sessions/ports.ts'
+import type { GossiperEvents } from '#src/gossiper/events.ts'
+import type { KnownRegions, SessionEvents, StoreEvents } from '#src/backend/sessions/ports.ts'
 
 export const noStoreEvents: StoreEvents = { sessionExpired: () => {} }
 

@@ -18,5 +18,6 @@ export function readProjectFile(path: string): string {
 }
 
 export function resolveImport(from: string, specifier: string): string {
+  if (specifier.startsWith('#')) return specifier.replace('#support/', '#test/support/').slice(1)
   return posix.join(posix.dirname(from), specifier)
 }

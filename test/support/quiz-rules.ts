@@ -1,5 +1,5 @@
 // A quiz in which every player can answer until the round's deadline. A move is the number of the round, or a wave.
-import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/index.ts'
 
 const ROUND_MS = 4_000
 

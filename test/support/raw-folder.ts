@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { type Database, open } from 'lmdb'
-import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
+import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
 
 type OpenTable = (name: string, keyEncoding?: 'binary') => Database<string>
 

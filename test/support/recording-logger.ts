@@ -1,4 +1,4 @@
-import type { LogFields, Logger } from '../../src/base/logger-port.ts'
+import type { LogFields, Logger } from '#src/base/logger-port.ts'
 
 export interface RecordingLogger {
   readonly log: Logger

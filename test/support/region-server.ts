@@ -1,4 +1,4 @@
-import type { RegionInstance } from '../../src/backend/regions/region.ts'
+import type { RegionInstance } from '#src/backend/regions/region.ts'
 
 /** A regional server that has just registered. */
 export function regionServer(region: string, overrides: Partial<RegionInstance> = {}): RegionInstance {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import type { ActiveSession, SessionSettings } from '../../src/backend/sessions/session.ts'
-import { type StoreRecord, toScoreRecord } from '../../src/backend/storage/transfer.ts'
-import { msToNanos } from '../../src/mesh/crdt/hlc.ts'
+import type { ActiveSession, SessionSettings } from '#src/backend/sessions/session.ts'
+import { type StoreRecord, toScoreRecord } from '#src/backend/storage/transfer.ts'
+import { msToNanos } from '#src/mesh/crdt/hlc.ts'
 
 const SETTINGS: SessionSettings = { policy: 'resume', ttlMs: 0 }
 

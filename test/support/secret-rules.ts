@@ -1,5 +1,5 @@
 // A rules module for tests. Each player has a secret number, and a move tells `reduce` what to return.
-import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/index.ts'
 
 export interface State {
   readonly events: readonly string[]

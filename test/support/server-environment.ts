@@ -1,5 +1,5 @@
-import { type ServerConfig, tryLoadConfig } from '../../src/backend/config/server-config.ts'
-import { variables } from '../../src/backend/config/variables.ts'
+import { type ServerConfig, tryLoadConfig } from '#src/backend/config/server-config.ts'
+import { variables } from '#src/backend/config/variables.ts'
 
 type Environment = Readonly<Record<string, string>>
 

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { requestStop } from '../../src/cli/up/child-process.ts'
+import { requestStop } from '#src/cli/up/child-process.ts'
 import { eventually } from './eventually.ts'
 
 /** The built CLI, which starts with a third of the CPU time that the sources need. */

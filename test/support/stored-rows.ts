@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { open } from 'lmdb'
-import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
+import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
 import type { TestKeyspace } from './cassandra/keyspaces.ts'
 
 /** The live rows of every table, as strings. The tables are discovered, so a new table is included too. */

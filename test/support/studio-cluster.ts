@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
-import type { AllocationRequest } from '../../src/backend/matches/ports.ts'
+import type { AllocationRequest } from '#src/backend/matches/ports.ts'
 import { InProcessCluster } from './cluster.ts'
 import { eventually } from './eventually.ts'
 

@@ -9,7 +9,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { signPlayerToken } from '../../src/backend/auth/player-tokens.ts'
+import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
 import { eventually } from './eventually.ts'
 import { BackgroundProcess } from './server-process.ts'
 

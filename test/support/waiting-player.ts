@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import type cassandra from 'cassandra-driver'
 import { WebSocket } from 'ws'
-import { hasStarted } from '../../src/backend/matches/match.ts'
-import { findMember } from '../../src/backend/matches/roster.ts'
+import { hasStarted } from '#src/backend/matches/match.ts'
+import { findMember } from '#src/backend/matches/roster.ts'
 import { eventually } from './eventually.ts'
 
 const REQUEST_TIMEOUT_MS = 20_000

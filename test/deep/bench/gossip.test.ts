@@ -6,8 +6,8 @@ import {
   idleTraffic,
   updateTime,
 } from '../../../bench/gossip/measures/spreading.ts'
-import { presetConfig } from '../../../src/mesh/engine/config.ts'
-import { NO_DELAY } from '../../../src/lab/simulator/cluster/cluster-world.ts'
+import { presetConfig } from '#src/mesh/engine/config.ts'
+import { NO_DELAY } from '#src/lab/simulator/cluster/cluster-world.ts'
 
 /** Performance targets for the mesh, on virtual time. The benchmark measures the same metrics at a larger scale. */
 const config = presetConfig('local')

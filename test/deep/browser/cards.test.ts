@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { displayName } from '../../../examples/cards/names.ts'
-import { expectAccessible } from '../../support/browser/accessibility.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { expectAccessible } from '#support/browser/accessibility.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 import {
   click,
   openAs,
@@ -14,10 +14,10 @@ import {
   status,
   WINNER,
   writeCardsQueue,
-} from '../../support/browser/cards-table.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
-import type { ServerProcess } from '../../support/server-process.ts'
+} from '#support/browser/cards-table.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import type { ServerProcess } from '#support/server-process.ts'
 
 const CARD = /\w+ of (?:spades|hearts|clubs|diamonds)/g
 

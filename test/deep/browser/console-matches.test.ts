@@ -1,9 +1,9 @@
 // The console's Matches page on a loopback server without authentication, as under `npm start`.
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { eventually } from '../../support/eventually.ts'
-import { startStudioCluster, type StudioCluster } from '../../support/studio-cluster.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { eventually } from '#support/eventually.ts'
+import { startStudioCluster, type StudioCluster } from '#support/studio-cluster.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 
 let browser: Browser
 let cluster: StudioCluster

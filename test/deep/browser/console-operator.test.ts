@@ -1,9 +1,9 @@
 // The console of servers that run as they do in containers: on every address, and without the demo.
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { PLAYER_KEY } from '../../support/server-environment.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
+import { PLAYER_KEY } from '#support/server-environment.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { InProcessCluster } from '#support/cluster.ts'
 
 const openCluster = new InProcessCluster({ HOST: '0.0.0.0' })
 const protectedCluster = new InProcessCluster({ HOST: '0.0.0.0', PLAYER_KEY })

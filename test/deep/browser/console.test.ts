@@ -2,10 +2,10 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { gzipSync } from 'node:zlib'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
-import { type LocalCluster, startCluster, startSession } from '../../support/e2e/live-server.ts'
-import { expectAccessibleInBothThemes } from '../../support/browser/accessibility.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { visit, type Visit } from '../../support/browser/visit.ts'
+import { type LocalCluster, startCluster, startSession } from '#support/e2e/live-server.ts'
+import { expectAccessibleInBothThemes } from '#support/browser/accessibility.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { visit, type Visit } from '#support/browser/visit.ts'
 
 const visits: Visit[] = []
 let browser: Browser

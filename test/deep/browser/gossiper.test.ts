@@ -3,12 +3,12 @@ import { type AddressInfo } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page, Request } from 'playwright-core'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
-import { GossiperNodes, isServing, update } from '../../support/e2e/gossiper-nodes.ts'
-import { expectAccessibleInBothThemes } from '../../support/browser/accessibility.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { visit } from '../../support/browser/visit.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { GossiperNodes, isServing, update } from '#support/e2e/gossiper-nodes.ts'
+import { expectAccessibleInBothThemes } from '#support/browser/accessibility.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { visit } from '#support/browser/visit.ts'
 
 const PHONE = { width: 360, height: 640 }
 

@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import express from 'express'
 import type { Browser, BrowserContext } from 'playwright-core'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { click, status, writeCardsQueue } from '../../support/browser/cards-table.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
-import { ROOT } from '../../support/project-files.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { click, status, writeCardsQueue } from '#support/browser/cards-table.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { ROOT } from '#support/project-files.ts'
 
 const PAGE = `<!doctype html>
 <script type="module">

@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { type SimulatorServer, serveSimulator } from '../../../src/lab/simulator/serve/serve-simulator.ts'
-import { eventually } from '../../support/eventually.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { playToEnd, readStatus } from '../../support/browser/lab-page.ts'
-import { itNeeding } from '../../support/needs.ts'
+import { type SimulatorServer, serveSimulator } from '#src/lab/simulator/serve/serve-simulator.ts'
+import { eventually } from '#support/eventually.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { playToEnd, readStatus } from '#support/browser/lab-page.ts'
+import { itNeeding } from '#support/needs.ts'
 
 let server: SimulatorServer
 let browser: Browser

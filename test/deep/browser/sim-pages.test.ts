@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser } from 'playwright-core'
-import { expectAccessibleInBothThemes } from '../../support/browser/accessibility.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { freshFolder } from '../../support/e2e/sim-commands.ts'
-import { ENTRY } from '../../support/server-process.ts'
-import { pauseClock, visit } from '../../support/browser/visit.ts'
+import { expectAccessibleInBothThemes } from '#support/browser/accessibility.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { freshFolder } from '#support/e2e/sim-commands.ts'
+import { ENTRY } from '#support/server-process.ts'
+import { pauseClock, visit } from '#support/browser/visit.ts'
 
 const folder = freshFolder()
 const reportPath = (name: string) => join(folder, `${name}.html`)

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
-import { expectAccessible } from '../../support/browser/accessibility.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { expectAccessible } from '#support/browser/accessibility.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 import {
   button,
   createGame,
@@ -15,8 +15,8 @@ import {
   shell,
   startServing,
   status,
-} from '../../support/browser/generated-game.ts'
-import { freePorts } from '../../support/ports.ts'
+} from '#support/browser/generated-game.ts'
+import { freePorts } from '#support/ports.ts'
 
 const PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
 

@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals'
-import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
-import { connect } from '../../../src/client/index.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { eventually } from '../../support/eventually.ts'
-import { FILES, startProject, TOKENS, untilExited } from '../../support/vite-project.ts'
+import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
+import { connect } from '#src/client/index.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { eventually } from '#support/eventually.ts'
+import { FILES, startProject, TOKENS, untilExited } from '#support/vite-project.ts'
 
 const scoreModule = (unit: string, add: string) =>
   `export const unit = '${unit}'\n\nexport const add = (score: number) => ${add}\n`

@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { mapConcurrently } from '../../../src/backend/storage/cassandra/connection/call.ts'
-import { times } from '../../support/contract/rules/parallel.ts'
+import { mapConcurrently } from '#src/backend/storage/cassandra/connection/call.ts'
+import { times } from '#support/contract/rules/parallel.ts'
 import { delayStatements, type Intercept, newStart, useInterceptedServers } from './intercepted-servers.ts'
-import { runtime } from '../../support/cassandra/keyspaces.ts'
+import { runtime } from '#support/cassandra/keyspaces.ts'
 import { writeDuplicateStart } from './stray-rows.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 
 const DAY_MS = 86_400_000
 const DERIVED_WRITES = /^(INSERT INTO|DELETE FROM|UPDATE) \w+\.(sessions|active_sessions|session_relocations)/

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type { StartCommand } from '../../../src/backend/sessions/decide.ts'
-import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
-import { eventually } from '../../support/eventually.ts'
+import type { StartCommand } from '#src/backend/sessions/decide.ts'
+import type { SessionStore } from '#src/backend/sessions/ports.ts'
+import { eventually } from '#support/eventually.ts'
 import {
   inTime,
   runtime,
   emptyKeyspace,
   type TestKeyspace,
   TIMEOUT_MS,
-} from '../../support/cassandra/keyspaces.ts'
+} from '#support/cassandra/keyspaces.ts'
 
 describe('derived rows', () => {
   let keyspace: TestKeyspace

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { checkCluster } from '../../../src/backend/storage/cassandra/checks/cluster-check.ts'
-import { openCassandraSessionStore } from '../../../src/backend/storage/cassandra/open-session-store.ts'
-import { callCli } from '../../support/cli.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
-import { SECRET_RULES } from '../../support/queues.ts'
-import { recordingLogger } from '../../support/recording-logger.ts'
-import { readCassandraRows } from '../../support/stored-rows.ts'
-import { runtime, emptyKeyspace, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { checkCluster } from '#src/backend/storage/cassandra/checks/cluster-check.ts'
+import { openCassandraSessionStore } from '#src/backend/storage/cassandra/open-session-store.ts'
+import { callCli } from '#support/cli.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { noStoreEvents } from '#support/no-events.ts'
+import { SECRET_RULES } from '#support/queues.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
+import { readCassandraRows } from '#support/stored-rows.ts'
+import { runtime, emptyKeyspace, testKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
 
 let keyspace: TestKeyspace
 

@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { v4 } from 'uuid'
 import { writeDuplicateStart, writeOrphanOwner, writeOrphanSession } from './stray-rows.ts'
-import { emptyKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
-import { readCassandraRows, tablesContaining } from '../../support/stored-rows.ts'
+import { emptyKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
+import { readCassandraRows, tablesContaining } from '#support/stored-rows.ts'
 import {
   createUser,
   eraseDuringMatch,
   eraseWhilePlaying,
   startServers,
   withServers,
-} from '../../support/e2e/erasure-scenario.ts'
+} from '#support/e2e/erasure-scenario.ts'
 
 const USER_TABLES = [
   'active_sessions',

@@ -1,5 +1,5 @@
-import { fuzzAftermath } from '../../support/fuzz/aftermath/aftermath.ts'
-import { createKeyspace } from '../../support/fuzz/aftermath/cassandra.ts'
+import { fuzzAftermath } from '#support/fuzz/aftermath/aftermath.ts'
+import { createKeyspace } from '#support/fuzz/aftermath/cassandra.ts'
 
 fuzzAftermath({
   title: '[FUZZ-2] after hostile strings, Cassandra',

@@ -1,20 +1,20 @@
 import { afterAll, beforeAll } from '@jest/globals'
 import type cassandra from 'cassandra-driver'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import type { StartCommand } from '../../../src/backend/sessions/decide.ts'
-import type { SessionPolicy } from '../../../src/backend/sessions/session.ts'
-import { connect, type Connection } from '../../../src/backend/storage/cassandra/connection/connect.ts'
-import { DriverTables } from '../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
-import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
-import type { CassandraOptions } from '../../../src/backend/storage/cassandra/options.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { StartCommand } from '#src/backend/sessions/decide.ts'
+import type { SessionPolicy } from '#src/backend/sessions/session.ts'
+import { connect, type Connection } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { DriverTables } from '#src/backend/storage/cassandra/sessions/driver-tables.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import type { CassandraOptions } from '#src/backend/storage/cassandra/options.ts'
 import {
   type RepositoryDeps,
   SessionRepository,
-} from '../../../src/backend/storage/cassandra/sessions/session-repository.ts'
-import { Server } from '../../support/contract/contract-servers.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
-import { readCassandraRows, tablesContaining } from '../../support/stored-rows.ts'
-import { runtime, emptyKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+} from '#src/backend/storage/cassandra/sessions/session-repository.ts'
+import { Server } from '#support/contract/contract-servers.ts'
+import { noStoreEvents } from '#support/no-events.ts'
+import { readCassandraRows, tablesContaining } from '#support/stored-rows.ts'
+import { runtime, emptyKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
 
 type Send = () => Promise<cassandra.types.ResultSet>
 

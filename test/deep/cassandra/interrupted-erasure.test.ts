@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import type { StartCommand } from '../../../src/backend/sessions/decide.ts'
-import { SESSION_POLICIES } from '../../../src/backend/sessions/session.ts'
-import type { Server } from '../../support/contract/contract-servers.ts'
-import { times } from '../../support/contract/rules/parallel.ts'
+import type { StartCommand } from '#src/backend/sessions/decide.ts'
+import { SESSION_POLICIES } from '#src/backend/sessions/session.ts'
+import type { Server } from '#support/contract/contract-servers.ts'
+import { times } from '#support/contract/rules/parallel.ts'
 import { type Intercept, newStart, useInterceptedServers } from './intercepted-servers.ts'
-import { inTime, runtime } from '../../support/cassandra/keyspaces.ts'
+import { inTime, runtime } from '#support/cassandra/keyspaces.ts'
 import { writeDuplicateStart, writeOrphanOwner, writeOrphanSession } from './stray-rows.ts'
 
 const { keyspace, open, findTraces } = useInterceptedServers()

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { InProcessCluster, ProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
-import { DUEL_QUEUES } from '../../support/queues.ts'
-import { allMatched, matchErrors, sendWithRetries, WaitingPlayer } from '../../support/waiting-player.ts'
-import { emptyKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { InProcessCluster, ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { DUEL_QUEUES } from '#support/queues.ts'
+import { allMatched, matchErrors, sendWithRetries, WaitingPlayer } from '#support/waiting-player.ts'
+import { emptyKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
 
 const MAX_PLAYERS = 800
 

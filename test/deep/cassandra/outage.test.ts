@@ -1,17 +1,11 @@
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
-import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
-import {
-  inTime,
-  runtime,
-  testHosts,
-  emptyKeyspace,
-  type TestKeyspace,
-} from '../../support/cassandra/keyspaces.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import type { OpenedStore } from '#src/backend/storage/opened-store.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { inTime, runtime, testHosts, emptyKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
 
 /** The deadline for calls that must fail. */
 const SHORT_MS = 500

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { hashId } from '../../../src/backend/players/player-row.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
-import { inTime, TIMEOUT_MS } from '../../support/cassandra/keyspaces.ts'
-import { eventually } from '../../support/eventually.ts'
+import { hashId } from '#src/backend/players/player-row.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { inTime, TIMEOUT_MS } from '#support/cassandra/keyspaces.ts'
+import { eventually } from '#support/eventually.ts'
 import {
   BLUE,
   distantServer,

@@ -1,18 +1,18 @@
 import cassandra from 'cassandra-driver'
 import { afterAll, beforeAll } from '@jest/globals'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import type { PlayerWrite } from '../../../src/backend/players/player-row.ts'
-import { connect, type Connection } from '../../../src/backend/storage/cassandra/connection/connect.ts'
-import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
-import { DriverPlayerTables } from '../../../src/backend/storage/cassandra/players/driver-tables.ts'
-import { CassandraPlayerStore } from '../../../src/backend/storage/cassandra/players/player-store.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { PlayerWrite } from '#src/backend/players/player-row.ts'
+import { connect, type Connection } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { DriverPlayerTables } from '#src/backend/storage/cassandra/players/driver-tables.ts'
+import { CassandraPlayerStore } from '#src/backend/storage/cassandra/players/player-store.ts'
 import {
   inTime,
   runtime,
   emptyKeyspace,
   type TestKeyspace,
   TIMEOUT_MS,
-} from '../../support/cassandra/keyspaces.ts'
+} from '#support/cassandra/keyspaces.ts'
 
 export const SECOND = 1_000_000_000n
 export const NOW = 1_700_000_000n * SECOND

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../src/base/rng.ts'
-import { toState } from '../../../src/backend/players/player-row.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { toState } from '#src/backend/players/player-row.ts'
 import { StatementFaults } from './faults/statement-faults.ts'
 import {
   BLUE,

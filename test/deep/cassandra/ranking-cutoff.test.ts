@@ -1,15 +1,12 @@
 import { expect, it } from '@jest/globals'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { mapConcurrently } from '../../../src/backend/storage/cassandra/connection/call.ts'
-import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
-import { DriverPlayerTables } from '../../../src/backend/storage/cassandra/players/driver-tables.ts'
-import { PlayerRanking } from '../../../src/backend/storage/cassandra/players/player-ranking.ts'
-import {
-  LeaseLostError,
-  RankingResize,
-} from '../../../src/backend/storage/cassandra/players/ranking-resize.ts'
-import { RankingStateCache } from '../../../src/backend/storage/cassandra/players/ranking-state.ts'
-import { runtime } from '../../support/cassandra/keyspaces.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { mapConcurrently } from '#src/backend/storage/cassandra/connection/call.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { DriverPlayerTables } from '#src/backend/storage/cassandra/players/driver-tables.ts'
+import { PlayerRanking } from '#src/backend/storage/cassandra/players/player-ranking.ts'
+import { LeaseLostError, RankingResize } from '#src/backend/storage/cassandra/players/ranking-resize.ts'
+import { RankingStateCache } from '#src/backend/storage/cassandra/players/ranking-state.ts'
+import { runtime } from '#support/cassandra/keyspaces.ts'
 import { playerIds } from '../ranking/ranking-cluster.ts'
 import { connection, keyspace, server, stamped, usePlayerKeyspace } from './player-servers.ts'
 

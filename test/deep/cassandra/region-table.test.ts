@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { newStart } from './intercepted-servers.ts'
-import { inTime, emptyKeyspace, type TestKeyspace, TIMEOUT_MS } from '../../support/cassandra/keyspaces.ts'
+import { inTime, emptyKeyspace, type TestKeyspace, TIMEOUT_MS } from '#support/cassandra/keyspaces.ts'
 
 describe('sessions_by_region_and_user', () => {
   let keyspace: TestKeyspace

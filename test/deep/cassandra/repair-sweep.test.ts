@@ -1,17 +1,17 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { connect } from '../../../src/backend/storage/cassandra/connection/connect.ts'
-import { DriverTables } from '../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
-import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
-import { SessionRepository } from '../../../src/backend/storage/cassandra/sessions/session-repository.ts'
-import { eventually } from '../../support/eventually.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { connect } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { DriverTables } from '#src/backend/storage/cassandra/sessions/driver-tables.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { SessionRepository } from '#src/backend/storage/cassandra/sessions/session-repository.ts'
+import { eventually } from '#support/eventually.ts'
 import {
   inTime,
   runtime,
   emptyKeyspace,
   type TestKeyspace,
   TIMEOUT_MS,
-} from '../../support/cassandra/keyspaces.ts'
+} from '#support/cassandra/keyspaces.ts'
 
 const FAST = { pageSize: 3, concurrency: 2, pauseMs: 1, passIntervalMs: 10 }
 const SETTINGS = { policy: 'resume', ttlMs: 3_600_000 } as const

@@ -1,20 +1,16 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
-import { connect } from '../../../src/backend/storage/cassandra/connection/connect.ts'
-import { consistencyLevels } from '../../../src/backend/storage/cassandra/connection/levels.ts'
-import { Schema } from '../../../src/backend/storage/cassandra/schema/schema.ts'
-import {
-  FORMAT,
-  SCHEMA_STEPS,
-  type SchemaStep,
-} from '../../../src/backend/storage/cassandra/schema/schema-steps.ts'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
-import { DEFAULT_SESSION_SETTINGS, describeSettings } from '../../../src/backend/sessions/session.ts'
+import { connect } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { Schema } from '#src/backend/storage/cassandra/schema/schema.ts'
+import { FORMAT, SCHEMA_STEPS, type SchemaStep } from '#src/backend/storage/cassandra/schema/schema-steps.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { SessionStore } from '#src/backend/sessions/ports.ts'
+import { DEFAULT_SESSION_SETTINGS, describeSettings } from '#src/backend/sessions/session.ts'
 import {
   openCassandraSessionStore,
   updateCassandraSettings,
-} from '../../../src/backend/storage/cassandra/open-session-store.ts'
-import { eventually } from '../../support/eventually.ts'
+} from '#src/backend/storage/cassandra/open-session-store.ts'
+import { eventually } from '#support/eventually.ts'
 import {
   emptyKeyspace,
   inTime,
@@ -22,8 +18,8 @@ import {
   testKeyspace,
   type TestKeyspace,
   TIMEOUT_MS,
-} from '../../support/cassandra/keyspaces.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
+} from '#support/cassandra/keyspaces.ts'
+import { noStoreEvents } from '#support/no-events.ts'
 
 async function closed(opening: Promise<SessionStore>): Promise<void> {
   await (await opening).close()

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { DEFAULT_SESSION_SETTINGS, type SessionSettings } from '../../../src/backend/sessions/session.ts'
-import { updateCassandraSettings } from '../../../src/backend/storage/cassandra/open-session-store.ts'
-import { runtime, emptyKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { DEFAULT_SESSION_SETTINGS, type SessionSettings } from '#src/backend/sessions/session.ts'
+import { updateCassandraSettings } from '#src/backend/storage/cassandra/open-session-store.ts'
+import { runtime, emptyKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
 
 describe('session settings', () => {
   let keyspace: TestKeyspace

@@ -1,7 +1,7 @@
 // The full tier repeats this with many players and a store of limited capacity, and `bench load` times the recovery.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
-import { startInProcessDeployment } from '../../support/load/deployment.ts'
+import { startInProcessDeployment } from '#support/load/deployment.ts'
 
 const PLAYERS = 12
 const STALL_MS = 12_000

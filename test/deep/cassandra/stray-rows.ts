@@ -1,7 +1,7 @@
 import { v4 } from 'uuid'
-import { bucketFor } from '../../../src/backend/storage/cassandra/sessions/active-list.ts'
-import type { SessionKey } from '../../../src/backend/storage/cassandra/deletion/session-deleter.ts'
-import type { TestKeyspace } from '../../support/cassandra/keyspaces.ts'
+import { bucketFor } from '#src/backend/storage/cassandra/sessions/active-list.ts'
+import type { SessionKey } from '#src/backend/storage/cassandra/deletion/session-deleter.ts'
+import type { TestKeyspace } from '#support/cassandra/keyspaces.ts'
 
 function insert(keyspace: TestKeyspace, table: string, row: object, timestampUs: number) {
   return keyspace.cql(`INSERT INTO KS.${table} JSON ? USING TIMESTAMP ?`, [JSON.stringify(row), timestampUs])

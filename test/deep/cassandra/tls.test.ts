@@ -4,14 +4,14 @@ import { type AddressInfo, connect, type Socket } from 'node:net'
 import { createServer, type Server } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type { TlsOptions } from '../../../src/backend/storage/cassandra/options.ts'
+import type { TlsOptions } from '#src/backend/storage/cassandra/options.ts'
 import {
   inTime,
   TIMEOUT_MS,
   testHosts,
   emptyKeyspace,
   type TestKeyspace,
-} from '../../support/cassandra/keyspaces.ts'
+} from '#support/cassandra/keyspaces.ts'
 
 const file = (name: string) => fileURLToPath(new URL(`tls/${name}`, import.meta.url))
 

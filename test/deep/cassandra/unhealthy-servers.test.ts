@@ -2,12 +2,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { CapacityProxy } from '../../support/capacity-proxy.ts'
-import { emptyKeyspace, testHosts, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
-import { type Address, ProcessCluster, waitForRegions } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
-import { SHIFTED_CLOCK_FLAGS, shiftClocks } from '../../support/shifted-clock.ts'
-import { allMatched, sendWithRetries, WaitingPlayer } from '../../support/waiting-player.ts'
+import { CapacityProxy } from '#support/capacity-proxy.ts'
+import { emptyKeyspace, testHosts, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
+import { type Address, ProcessCluster, waitForRegions } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { SHIFTED_CLOCK_FLAGS, shiftClocks } from '#support/shifted-clock.ts'
+import { allMatched, sendWithRetries, WaitingPlayer } from '#support/waiting-player.ts'
 
 const HOUR_MS = 3_600_000
 /** A match ends after 20 minutes. */

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { hashId } from '../../../src/backend/players/player-row.ts'
-import { withCassandraTransfer } from '../../../src/backend/storage/cassandra/transfer/transfer-store.ts'
-import { runtime, testKeyspace, type TestKeyspace } from '../../support/cassandra/keyspaces.ts'
-import { callApi } from '../../support/call-api.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
-import { SECRET_RULES } from '../../support/queues.ts'
+import { hashId } from '#src/backend/players/player-row.ts'
+import { withCassandraTransfer } from '#src/backend/storage/cassandra/transfer/transfer-store.ts'
+import { runtime, testKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
+import { callApi } from '#support/call-api.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { SECRET_RULES } from '#support/queues.ts'
 
 let keyspace: TestKeyspace
 

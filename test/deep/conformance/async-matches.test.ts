@@ -1,12 +1,12 @@
 // Asynchronous matches, and the list of a player's matches.
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, expect } from '@jest/globals'
-import { connect, type GameSession, type Match } from '../../../src/client/index.ts'
-import type { Message } from '../../support/e2e/websocket-frames.ts'
-import { eventually } from '../../support/eventually.ts'
-import { SECRET_RULES } from '../../support/queues.ts'
-import type { View } from '../../support/secret-rules.ts'
-import { Cluster, DUEL } from '../../support/conformance/cluster.ts'
+import { connect, type GameSession, type Match } from '#src/client/index.ts'
+import type { Message } from '#support/e2e/websocket-frames.ts'
+import { eventually } from '#support/eventually.ts'
+import { SECRET_RULES } from '#support/queues.ts'
+import type { View } from '#support/secret-rules.ts'
+import { Cluster, DUEL } from '#support/conformance/cluster.ts'
 import { type Context, type Player, scenario } from './scenario.ts'
 
 const HOUR_MS = 3_600_000

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 
 const TRANSCRIPT_LINES = 40
 const TRANSCRIPT_COLUMNS = 200

@@ -1,7 +1,7 @@
 // Faults that affect a whole cluster. Each scenario starts its own.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import { Cluster, DUEL, NO_PROCESSES, retryBudget } from '../../support/conformance/cluster.ts'
+import { Cluster, DUEL, NO_PROCESSES, retryBudget } from '#support/conformance/cluster.ts'
 import { type Context, scenario } from './scenario.ts'
 
 const STALL_MS = 15_000

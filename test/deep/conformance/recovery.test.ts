@@ -1,12 +1,12 @@
 // A match with rules during and after an outage of its only server.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import type { FaultyProxy } from '../../support/e2e/faulty-proxy.ts'
-import { isMoveResponse } from '../../support/e2e/websocket-frames.ts'
-import { eventually } from '../../support/eventually.ts'
-import { SECRET_RULES } from '../../support/queues.ts'
-import type { View } from '../../support/secret-rules.ts'
-import { Cluster, DUEL, NO_PROCESSES, retryBudget } from '../../support/conformance/cluster.ts'
+import type { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
+import { isMoveResponse } from '#support/e2e/websocket-frames.ts'
+import { eventually } from '#support/eventually.ts'
+import { SECRET_RULES } from '#support/queues.ts'
+import type { View } from '#support/secret-rules.ts'
+import { Cluster, DUEL, NO_PROCESSES, retryBudget } from '#support/conformance/cluster.ts'
 import { type Context, expectEarlyRetry, type Player, scenario } from './scenario.ts'
 
 const DOWNTIME_MS = 5_000

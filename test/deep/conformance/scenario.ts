@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { describe, it } from '@jest/globals'
-import { ATTEMPT_TIMEOUT_MS } from '../../../src/client/http.ts'
-import { type Client, CLIENTS } from '../../support/conformance/clients.ts'
+import { ATTEMPT_TIMEOUT_MS } from '#src/client/http.ts'
+import { type Client, CLIENTS } from '#support/conformance/clients.ts'
 import { Driver, DriverProcess, type Fields } from './driver.ts'
-import { recordResult } from '../../support/conformance/table-reporter.ts'
+import { recordResult } from '#support/conformance/table-reporter.ts'
 
 /** A timer can fire slightly early. */
 export const TIMER_SLACK_MS = 20

@@ -1,8 +1,8 @@
 // Scores and the life cycle of a session, on healthy servers.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
-import { FeedClient } from '../../support/e2e/live-server.ts'
-import { Cluster, DUEL, NO_PROCESSES } from '../../support/conformance/cluster.ts'
+import { FeedClient } from '#support/e2e/live-server.ts'
+import { Cluster, DUEL, NO_PROCESSES } from '#support/conformance/cluster.ts'
 import { scenario } from './scenario.ts'
 
 let cluster: Cluster

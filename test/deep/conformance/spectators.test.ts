@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import { SECRET_RULES } from '../../support/queues.ts'
-import { Cluster, DUEL, SERVERS } from '../../support/conformance/cluster.ts'
+import { SECRET_RULES } from '#support/queues.ts'
+import { Cluster, DUEL, SERVERS } from '#support/conformance/cluster.ts'
 import { scenario } from './scenario.ts'
 
 const MAX_POLL_INTERVAL_MS = 1_200

@@ -1,8 +1,8 @@
 // A proxy makes a server look older or newer than the client.
 import { afterAll, beforeAll, expect } from '@jest/globals'
-import type { Message } from '../../support/e2e/websocket-frames.ts'
-import { SECRET_RULES } from '../../support/queues.ts'
-import { Cluster, DUEL, NO_PROCESSES } from '../../support/conformance/cluster.ts'
+import type { Message } from '#support/e2e/websocket-frames.ts'
+import { SECRET_RULES } from '#support/queues.ts'
+import { Cluster, DUEL, NO_PROCESSES } from '#support/conformance/cluster.ts'
 import { type Context, scenario } from './scenario.ts'
 
 const UNKNOWN_FIELD = { added_later: { list: [1.5, null, 'text'] } }

@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
-import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
-import { startSession } from '../../support/e2e/live-server.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
-import { readEmbeddedRows } from '../../support/stored-rows.ts'
+import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
+import { startSession } from '#support/e2e/live-server.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { readEmbeddedRows } from '#support/stored-rows.ts'
 
 /** More tables than this version can open. */
 const ADDED_TABLES = Array.from({ length: 40 }, (_, index) => `added-${index}`)

@@ -2,14 +2,14 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect } from '@jest/globals'
-import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
+import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
 import { FLUSH_CALLS } from './support/flush-order.ts'
 import { RecordedServer } from './support/recorded-server.ts'
 import { SmallDisk } from './support/small-disk.ts'
 import { injectFault } from './support/strace.ts'
-import { itNeeding } from '../../support/needs.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const DISK_KIB = 1024
 /** The data file still has free pages when the disk fills up. This many starts is enough to use them all. */

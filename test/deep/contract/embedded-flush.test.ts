@@ -7,7 +7,7 @@ import {
   showsUnflushedSession,
   watchFlushes,
 } from './support/watched-flushes.ts'
-import { itNeeding } from '../../support/needs.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const it = itNeeding('strace')
 

@@ -4,11 +4,11 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { findCompose } from '../../support/compose-command.ts'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
-import { PLAYER_KEY } from '../../support/server-environment.ts'
-import { readProjectFile, ROOT } from '../../support/project-files.ts'
+import { findCompose } from '#support/compose-command.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { PLAYER_KEY } from '#support/server-environment.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
 
 /** Long enough to pull the images and build ours. */
 const COMMAND_TIMEOUT_MS = 480_000

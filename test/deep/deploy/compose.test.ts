@@ -5,9 +5,9 @@ import { request } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
-import { connect } from '../../../src/client/index.ts'
+import { connect } from '#src/client/index.ts'
 import { ComposeStack, IMAGE, PUBLIC } from './compose-stack.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 
 const { DOMAIN } = PUBLIC
 

@@ -1,8 +1,8 @@
-import { backend } from '../../support/fuzz/backend.ts'
-import { fuzz } from '../../support/fuzz/harness.ts'
-import { matches } from '../../support/fuzz/matches.ts'
-import { mesh } from '../../support/fuzz/mesh.ts'
-import { peers } from '../../support/fuzz/peers.ts'
+import { backend } from '#support/fuzz/backend.ts'
+import { fuzz } from '#support/fuzz/harness.ts'
+import { matches } from '#support/fuzz/matches.ts'
+import { mesh } from '#support/fuzz/mesh.ts'
+import { peers } from '#support/fuzz/peers.ts'
 
 // The seed is fixed, so that a commit always gets the same result. `test/full/fuzz` tries a new seed in every run.
 const campaign = {

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
-import { filesWithPlantedBugs } from '../../support/simulation/planted/find-in-files.ts'
-import { readProjectFile, ROOT } from '../../support/project-files.ts'
+import { filesWithPlantedBugs } from '#support/simulation/planted/find-in-files.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
 
 const run = promisify(execFile)
 

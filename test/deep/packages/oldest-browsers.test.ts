@@ -5,8 +5,8 @@ import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { transformSync } from 'rolldown/utils'
 import { installTool } from '../../../scripts/install-tool.ts'
-import { followGuide } from '../../support/guide-project.ts'
-import { ROOT } from '../../support/project-files.ts'
+import { followGuide } from '#support/guide-project.ts'
+import { ROOT } from '#support/project-files.ts'
 
 const BROWSERS = { chrome: '100', firefox: '100', safari_ios: '15.4' }
 const TARGET = [`chrome${BROWSERS.chrome}`, `firefox${BROWSERS.firefox}`, `ios${BROWSERS.safari_ios}`]

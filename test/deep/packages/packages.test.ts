@@ -6,8 +6,8 @@ import { text as readText } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import supertest from 'supertest'
-import { filesWithPlantedBugs } from '../../support/simulation/planted/find-in-files.ts'
-import { eventually } from '../../support/eventually.ts'
+import { filesWithPlantedBugs } from '#support/simulation/planted/find-in-files.ts'
+import { eventually } from '#support/eventually.ts'
 import {
   installed,
   installPackages,
@@ -16,9 +16,9 @@ import {
   project,
   removePackages,
   runReadmeExamples,
-} from '../../support/installed-packages.ts'
-import { freePorts } from '../../support/ports.ts'
-import { readProjectFile, ROOT } from '../../support/project-files.ts'
+} from '#support/installed-packages.ts'
+import { freePorts } from '#support/ports.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
 
 const run = promisify(execFile)
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')

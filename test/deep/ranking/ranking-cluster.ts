@@ -1,15 +1,12 @@
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { withDeadline } from '../../../src/base/runtime-port.ts'
-import { leaderboard, MIN_SCORE, type PlayerState } from '../../../src/backend/players/player.ts'
-import { CassandraPlayerStore } from '../../../src/backend/storage/cassandra/players/player-store.ts'
-import {
-  type PlayerTables,
-  SHARD_NUMBERS,
-} from '../../../src/backend/storage/cassandra/players/table-port.ts'
-import { msToNanos } from '../../../src/mesh/crdt/hlc.ts'
-import { PlayerDatabase, SimPlayerTables } from '../../support/simulation/fleet/database/sim-players.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
-import { immediately } from '../../support/memory-session-store.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { withDeadline } from '#src/base/runtime-port.ts'
+import { leaderboard, MIN_SCORE, type PlayerState } from '#src/backend/players/player.ts'
+import { CassandraPlayerStore } from '#src/backend/storage/cassandra/players/player-store.ts'
+import { type PlayerTables, SHARD_NUMBERS } from '#src/backend/storage/cassandra/players/table-port.ts'
+import { msToNanos } from '#src/mesh/crdt/hlc.ts'
+import { PlayerDatabase, SimPlayerTables } from '#support/simulation/fleet/database/sim-players.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { immediately } from '#support/memory-session-store.ts'
 
 const TIMEOUT_MS = 600_000
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { PlayerService } from '../../../src/backend/players/player-service.ts'
-import { StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
-import { requestContext } from '../../support/request-context.ts'
+import { PlayerService } from '#src/backend/players/player-service.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { requestContext } from '#support/request-context.ts'
 import { playerIds, trimmedCluster } from './ranking-cluster.ts'
 
 const LEADERS = playerIds(0, 950)

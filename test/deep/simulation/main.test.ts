@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { simulate } from '../../support/simulation/simulate.ts'
+import { simulate } from '#support/simulation/simulate.ts'
 
 describe('npm run test:simulation', () => {
   it('[SIMR-5] divides the seeds among jobs, and prints a summary as JSON', () => {

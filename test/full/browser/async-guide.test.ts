@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { button, discs, drop, inTurnOrder, status } from '../../support/browser/generated-game.ts'
-import { ROOT } from '../../support/project-files.ts'
-import { eventually } from '../../support/eventually.ts'
-import { followGuide } from '../../support/guide-project.ts'
-import { BackgroundProcess } from '../../support/server-process.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { button, discs, drop, inTurnOrder, status } from '#support/browser/generated-game.ts'
+import { ROOT } from '#support/project-files.ts'
+import { eventually } from '#support/eventually.ts'
+import { followGuide } from '#support/guide-project.ts'
+import { BackgroundProcess } from '#support/server-process.ts'
 
 it('[DOC-996] the game of docs/build/async-matches.md runs under Vite, and its hook gets turns and results', async () => {
   await using cleanup = new AsyncDisposableStack()

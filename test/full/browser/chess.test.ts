@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
-import { expectAccessible } from '../../support/browser/accessibility.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { expectAccessible } from '#support/browser/accessibility.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 import {
   byColor,
   ChessPage,
@@ -12,11 +12,11 @@ import {
   rematch,
   SCHOLARS_MATE,
   startLobby,
-} from '../../support/browser/chess-page.ts'
-import { buildChess, serveChess } from '../../support/browser/chess-project.ts'
-import { shell } from '../../support/browser/generated-game.ts'
-import { takeScreenshots } from '../../support/browser/screenshots.ts'
-import { eventually } from '../../support/eventually.ts'
+} from '#support/browser/chess-page.ts'
+import { buildChess, serveChess } from '#support/browser/chess-project.ts'
+import { shell } from '#support/browser/generated-game.ts'
+import { takeScreenshots } from '#support/browser/screenshots.ts'
+import { eventually } from '#support/eventually.ts'
 
 const SMALL_PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
 /** The size of a frame in `/seats`, in a window of 1280 by 800. */

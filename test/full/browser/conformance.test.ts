@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
 import express from 'express'
-import { eventually } from '../../support/eventually.ts'
-import { Cluster, SERVERS } from '../../support/conformance/cluster.ts'
-import { compileCSharp, skipsCSharp } from '../../support/conformance/dotnet.ts'
-import { ROOT } from '../../support/project-files.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { eventually } from '#support/eventually.ts'
+import { Cluster, SERVERS } from '#support/conformance/cluster.ts'
+import { compileCSharp, skipsCSharp } from '#support/conformance/dotnet.ts'
+import { ROOT } from '#support/project-files.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 
 const TIMEOUT_MS = 180_000
 

@@ -6,11 +6,11 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
-import { startSession } from '../../support/e2e/live-server.ts'
-import { eventually } from '../../support/eventually.ts'
-import type { ServerProcess } from '../../support/server-process.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { startSession } from '#support/e2e/live-server.ts'
+import { eventually } from '#support/eventually.ts'
+import type { ServerProcess } from '#support/server-process.ts'
 
 const LOCK_HOLDER = join(import.meta.dirname, '../../support/lock-holder.ts')
 const RETRY_PAUSE_MS = 2_000

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
-import { InProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 
 const LOCATIONS = {
   amsterdam: { latitude: 52.4, longitude: 4.9 },

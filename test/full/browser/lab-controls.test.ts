@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
-import type { EpidemicOptions } from '../../../src/lab/simulator/epidemic/options.ts'
-import { runEpidemic } from '../../../src/lab/simulator/epidemic/epidemic.ts'
-import { toParameters } from '../../../src/lab/simulator/serve/parameters.ts'
-import { resultHash } from '../../../src/lab/simulator/report/result-hash.ts'
-import { type SimulatorServer, serveSimulator } from '../../../src/lab/simulator/serve/serve-simulator.ts'
-import { MAX_DRAWN_NODES } from '../../../web/lab/stage/layout.ts'
-import { expectAccessibleInBothThemes } from '../../support/browser/accessibility.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import type { EpidemicOptions } from '#src/lab/simulator/epidemic/options.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
+import { toParameters } from '#src/lab/simulator/serve/parameters.ts'
+import { resultHash } from '#src/lab/simulator/report/result-hash.ts'
+import { type SimulatorServer, serveSimulator } from '#src/lab/simulator/serve/serve-simulator.ts'
+import { MAX_DRAWN_NODES } from '#web/lab/stage/layout.ts'
+import { expectAccessibleInBothThemes } from '#support/browser/accessibility.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 import {
   choose,
   nodeColor,
@@ -19,8 +19,8 @@ import {
   setField,
   readStatus,
   dragAcrossLinks,
-} from '../../support/browser/lab-page.ts'
-import { visit, type Visit } from '../../support/browser/visit.ts'
+} from '#support/browser/lab-page.ts'
+import { visit, type Visit } from '#support/browser/visit.ts'
 
 const PHONE = { width: 400, height: 800 }
 

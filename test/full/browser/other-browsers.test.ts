@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect } from '@jest/globals'
-import { shell } from '../../support/browser/generated-game.ts'
+import { shell } from '#support/browser/generated-game.ts'
 import {
   click,
   openFirefox,
@@ -11,10 +11,10 @@ import {
   query,
   type Tab,
   waitForText,
-} from '../../support/browser/other-browsers.ts'
-import { createSoloGame, startSoloMatch } from '../../support/browser/solo-game.ts'
-import { eventually } from '../../support/eventually.ts'
-import { itNeeding } from '../../support/needs.ts'
+} from '#support/browser/other-browsers.ts'
+import { createSoloGame, startSoloMatch } from '#support/browser/solo-game.ts'
+import { eventually } from '#support/eventually.ts'
+import { itNeeding } from '#support/needs.ts'
 
 /** The link to each page, and text that the page shows once it has loaded its data. */
 const CONSOLE_PAGES = [

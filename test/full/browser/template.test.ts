@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, WebSocketRoute } from 'playwright-core'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 import {
   button,
   createGame,
@@ -15,10 +15,10 @@ import {
   shell,
   startServing,
   status,
-} from '../../support/browser/generated-game.ts'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
-import { readProjectFile, ROOT } from '../../support/project-files.ts'
+} from '#support/browser/generated-game.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
 
 const SESSION_NOT_FOUND = 4404
 

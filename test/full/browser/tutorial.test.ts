@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 import {
   button,
   discs,
@@ -14,11 +14,11 @@ import {
   shell,
   startServing,
   status,
-} from '../../support/browser/generated-game.ts'
-import { eventually } from '../../support/eventually.ts'
-import { applyDiff } from '../../support/guide-project.ts'
-import { freePorts } from '../../support/ports.ts'
-import { readProjectFile, ROOT } from '../../support/project-files.ts'
+} from '#support/browser/generated-game.ts'
+import { eventually } from '#support/eventually.ts'
+import { applyDiff } from '#support/guide-project.ts'
+import { freePorts } from '#support/ports.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
 
 it('[DOC-20] the commands and code in docs/start/tutorial.md create a game, change a rule, add a lobby and survive a restart', async () => {
   await using cleanup = new AsyncDisposableStack()

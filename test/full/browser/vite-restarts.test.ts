@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals'
 import { resolveConfig } from 'vite'
-import { gamemesh } from '../../../src/vite/index.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { eventually } from '../../support/eventually.ts'
-import { FILES, startProject, untilExited } from '../../support/vite-project.ts'
+import { gamemesh } from '#src/vite/index.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { eventually } from '#support/eventually.ts'
+import { FILES, startProject, untilExited } from '#support/vite-project.ts'
 
 it('[DEV-645] a match continues after changes to the server, the queues and .env', async () => {
   await using project = await startProject()

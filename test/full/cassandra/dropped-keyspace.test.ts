@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
-import { testKeyspace } from '../../support/cassandra/keyspaces.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
+import { testKeyspace } from '#support/cassandra/keyspaces.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 it('[CAS-44] a server exits after its keyspace is dropped and another server creates it again', async () => {
   await using keyspace = await testKeyspace()

@@ -10,8 +10,8 @@ import {
   measureStatements,
   measureSteadyLoad,
   startDeployment,
-} from '../../support/load/deployment.ts'
-import { eventually } from '../../support/eventually.ts'
+} from '#support/load/deployment.ts'
+import { eventually } from '#support/eventually.ts'
 
 /** Few enough that the proxy is the bottleneck, and not the CPU of a busy machine. */
 const PLAYERS = 100

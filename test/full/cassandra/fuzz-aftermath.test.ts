@@ -1,6 +1,6 @@
-import { fuzzAftermath } from '../../support/fuzz/aftermath/aftermath.ts'
-import { createKeyspace } from '../../support/fuzz/aftermath/cassandra.ts'
-import { campaignSeed } from '../../support/fuzz/harness.ts'
+import { fuzzAftermath } from '#support/fuzz/aftermath/aftermath.ts'
+import { createKeyspace } from '#support/fuzz/aftermath/cassandra.ts'
+import { campaignSeed } from '#support/fuzz/harness.ts'
 
 const seed = campaignSeed()
 

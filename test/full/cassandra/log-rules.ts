@@ -1,4 +1,4 @@
-import type { RulesEvent, RulesOutcome } from '../../../src/backend/index.ts'
+import type { RulesEvent, RulesOutcome } from '#src/backend/index.ts'
 
 /** Fills a chunk every few moves, so that a client that reconnects has a gap to fetch. */
 const PADDING = '.'.repeat(300)

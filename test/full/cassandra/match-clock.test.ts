@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
-import { startCassandraStore } from '../../support/load/cassandra-store.ts'
-import { GRACE_MS } from '../../../src/backend/regions/outages/outages.ts'
-import { CapacityProxy } from '../../support/capacity-proxy.ts'
-import { itNeeding } from '../../support/needs.ts'
+import { startCassandraStore } from '#support/load/cassandra-store.ts'
+import { GRACE_MS } from '#src/backend/regions/outages/outages.ts'
+import { CapacityProxy } from '#support/capacity-proxy.ts'
+import { itNeeding } from '#support/needs.ts'
 import {
   duringFlood,
   expectRestartRefund,

@@ -1,5 +1,5 @@
 import { it } from '@jest/globals'
-import { startCassandraStore } from '../../support/load/cassandra-store.ts'
+import { startCassandraStore } from '#support/load/cassandra-store.ts'
 import { upgradeAndRollBack } from '../upgrade/rollout.ts'
 
 it('[UPG-185] players keep playing through a rolling upgrade and a rollback on Cassandra', async () => {

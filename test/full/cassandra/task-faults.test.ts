@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
-import { CapacityProxy } from '../../support/capacity-proxy.ts'
-import { emptyKeyspace, testHosts } from '../../support/cassandra/keyspaces.ts'
-import { eventually } from '../../support/eventually.ts'
-import { sumMetric } from '../../support/load/server-cluster.ts'
-import { startTaskDeployment } from '../../support/tasks/deployment.ts'
+import { CapacityProxy } from '#support/capacity-proxy.ts'
+import { emptyKeyspace, testHosts } from '#support/cassandra/keyspaces.ts'
+import { eventually } from '#support/eventually.ts'
+import { sumMetric } from '#support/load/server-cluster.ts'
+import { startTaskDeployment } from '#support/tasks/deployment.ts'
 
 /** Starts two servers, each with its own connection to Cassandra, and a match whose hook is thinking. */
 async function startThinking(cleanup: AsyncDisposableStack) {

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
-import { connect } from '../../../src/client/index.ts'
-import { testHosts, testKeyspace } from '../../support/cassandra/keyspaces.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
-import type { Env } from '../../support/server-process.ts'
-import { startStudioServer, WEBHOOK_ENV } from '../../support/studio-server.ts'
+import { connect } from '#src/client/index.ts'
+import { testHosts, testKeyspace } from '#support/cassandra/keyspaces.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import type { Env } from '#support/server-process.ts'
+import { startStudioServer, WEBHOOK_ENV } from '#support/studio-server.ts'
 
 /** A move or an absence sets a timer, which ends the match. */
 const RULES = `export function reduce(state, event, { nowMs }) {

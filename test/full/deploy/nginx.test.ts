@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect } from '@jest/globals'
 import { WebSocket } from 'ws'
-import { connect, loginAsGuest } from '../../../src/client/index.ts'
-import { eventually } from '../../support/eventually.ts'
-import { itNeeding } from '../../support/needs.ts'
+import { connect, loginAsGuest } from '#src/client/index.ts'
+import { eventually } from '#support/eventually.ts'
+import { itNeeding } from '#support/needs.ts'
 import { GAME_PAGE, startBehindNginx } from './nginx.ts'
 
 /** nginx closes a connection that is silent for 60 seconds. */

@@ -6,10 +6,10 @@ import { request, type RequestOptions } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import tls from 'node:tls'
-import { DUEL } from '../../support/conformance/cluster.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
-import { freePorts } from '../../support/ports.ts'
+import { DUEL } from '#support/conformance/cluster.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
 
 const CONFIG = readFileSync(join(import.meta.dirname, '../../../deploy/nginx.conf'), 'utf8')
 

@@ -1,9 +1,9 @@
-import { fuzzAftermath } from '../../support/fuzz/aftermath/aftermath.ts'
-import { backend } from '../../support/fuzz/backend.ts'
-import { campaignSeed, fuzz } from '../../support/fuzz/harness.ts'
-import { matches } from '../../support/fuzz/matches.ts'
-import { mesh } from '../../support/fuzz/mesh.ts'
-import { peers } from '../../support/fuzz/peers.ts'
+import { fuzzAftermath } from '#support/fuzz/aftermath/aftermath.ts'
+import { backend } from '#support/fuzz/backend.ts'
+import { campaignSeed, fuzz } from '#support/fuzz/harness.ts'
+import { matches } from '#support/fuzz/matches.ts'
+import { mesh } from '#support/fuzz/mesh.ts'
+import { peers } from '#support/fuzz/peers.ts'
 
 const seed = campaignSeed()
 const campaign = {

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, it } from '@jest/globals'
-import { installPackages, removePackages, runReadmeExamples } from '../../support/installed-packages.ts'
+import { installPackages, removePackages, runReadmeExamples } from '#support/installed-packages.ts'
 
 beforeAll(installPackages)
 afterAll(removePackages)

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { simulate } from '../../support/simulation/simulate.ts'
+import { simulate } from '#support/simulation/simulate.ts'
 
 it.each([
   ['48 seeds', ['--seeds', '48', '--once']],

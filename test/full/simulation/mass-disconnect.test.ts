@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Rules } from '../../../src/backend/index.ts'
-import { StoreLimit } from '../../../src/backend/storage/store-limit.ts'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import type { Deadline } from '../../../src/base/runtime-port.ts'
-import { createCluster } from '../../support/backend/match-cluster.ts'
-import { directRules } from '../../support/direct-rules.ts'
+import type { Rules } from '#src/backend/index.ts'
+import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { Deadline } from '#src/base/runtime-port.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
+import { directRules } from '#support/direct-rules.ts'
 
 const MATCHES = 5_000
 const TURN_MS = 40_000

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { isDeepStrictEqual, promisify } from 'node:util'
-import type * as Client from '../../../src/client/index.ts'
-import { ROOT } from '../../support/project-files.ts'
+import type * as Client from '#src/client/index.ts'
+import { ROOT } from '#support/project-files.ts'
 
 const LOCKFILE = 'package-lock.json'
 const RELEASE_TAG = /^v\d+\.\d+\.\d+$/

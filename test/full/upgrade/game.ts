@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import type { GameSession, Match } from '../../../src/client/index.ts'
-import { eventually } from '../../support/eventually.ts'
+import type { GameSession, Match } from '#src/client/index.ts'
+import { eventually } from '#support/eventually.ts'
 import { secretOf, type View } from './rules.ts'
 import { request } from './servers.ts'
 

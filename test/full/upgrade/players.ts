@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 import type { Build } from './builds.ts'
 import { Game, type Player, type Seat, type Types } from './game.ts'
 

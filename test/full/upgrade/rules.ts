@@ -1,5 +1,5 @@
 // The players take turns to send numbers. Each has a secret, which appears in their view and in private log entries.
-import type { RulesContext, RulesEvent, RulesOutcome } from '../../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/index.ts'
 
 /** Longer than any restart takes on a busy machine, so a turn runs out only if a player is stranded. */
 const TURN_MS = 30_000

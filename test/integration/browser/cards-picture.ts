@@ -2,9 +2,9 @@
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { startCluster } from '../../support/e2e/live-server.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { click, openAs, PHONE, status, writeCardsQueue } from '../../support/browser/cards-table.ts'
+import { startCluster } from '#support/e2e/live-server.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { click, openAs, PHONE, status, writeCardsQueue } from '#support/browser/cards-table.ts'
 
 await using cleanup = new AsyncDisposableStack()
 const folder = cleanup.use(mkdtempDisposableSync(join(tmpdir(), 'gamemesh-cards-')))

@@ -1,10 +1,10 @@
 // `npm run pictures` takes the chess example's screenshots from a real game.
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { openBrowser } from '../../support/browser/browser.ts'
-import { PHONE } from '../../support/browser/cards-table.ts'
-import { ChessPage, playMoves, quickPlay } from '../../support/browser/chess-page.ts'
-import { buildChess, serveChess } from '../../support/browser/chess-project.ts'
+import { openBrowser } from '#support/browser/browser.ts'
+import { PHONE } from '#support/browser/cards-table.ts'
+import { ChessPage, playMoves, quickPlay } from '#support/browser/chess-page.ts'
+import { buildChess, serveChess } from '#support/browser/chess-project.ts'
 
 const PICTURES = join(import.meta.dirname, '../../../docs/pictures')
 

@@ -1,10 +1,10 @@
 // The console's Sessions, player and leaderboard pages, on real servers without the demo.
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
-import { InProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
-import { DUEL_QUEUES } from '../../support/queues.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { DUEL_QUEUES } from '#support/queues.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 
 const cluster = new InProcessCluster({ MATCH_QUEUES: DUEL_QUEUES })
 const CROWD = Array.from({ length: 60 }, (_, index) => `crowd-${index}`)

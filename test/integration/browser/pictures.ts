@@ -1,7 +1,7 @@
 // `npm run pictures` takes the documentation's screenshots from a real cluster whose eu region is killed.
 import { join } from 'node:path'
-import { startCluster } from '../../support/e2e/live-server.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { startCluster } from '#support/e2e/live-server.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 
 const FOLDER = join(import.meta.dirname, '../../../docs/pictures')
 const VIEWPORT = { width: 1_000, height: 500 }

@@ -2,8 +2,8 @@
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePorts } from '../../support/ports.ts'
-import { openBrowser } from '../../support/browser/browser.ts'
+import { freePorts } from '#support/ports.ts'
+import { openBrowser } from '#support/browser/browser.ts'
 import {
   createGame,
   drop,
@@ -12,7 +12,7 @@ import {
   type Seat,
   startServing,
   status,
-} from '../../support/browser/generated-game.ts'
+} from '#support/browser/generated-game.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const picture = (name: string) => ({ path: join(ROOT, 'docs/pictures', name) })

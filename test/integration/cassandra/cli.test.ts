@@ -1,8 +1,8 @@
 import { expect, it } from '@jest/globals'
-import { emptyKeyspace } from '../../support/cassandra/keyspaces.ts'
-import { ProcessCluster } from '../../support/cluster.ts'
-import { eventually } from '../../support/eventually.ts'
-import { PLAYER_KEY } from '../../support/server-environment.ts'
+import { emptyKeyspace } from '#support/cassandra/keyspaces.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { PLAYER_KEY } from '#support/server-environment.ts'
 
 it('[CLI-25] CLI commands find a protected server through Cassandra, as they do inside its container', async () => {
   await using keyspace = await emptyKeyspace()

@@ -1,9 +1,9 @@
 // Counts the statements that real servers send to Cassandra for each of the frequent operations.
 import { expect, it } from '@jest/globals'
-import { startInProcessDeployment } from '../../support/load/deployment.ts'
-import { sumCounts } from '../../support/capacity-proxy.ts'
-import { eventually } from '../../support/eventually.ts'
-import { createApi } from '../../support/sites/api.ts'
+import { startInProcessDeployment } from '#support/load/deployment.ts'
+import { sumCounts } from '#support/capacity-proxy.ts'
+import { eventually } from '#support/eventually.ts'
+import { createApi } from '#support/sites/api.ts'
 
 const PLAYERS = 60
 const SAMPLES = 21

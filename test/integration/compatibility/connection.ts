@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { WebSocket } from 'ws'
-import { tryParseJson } from '../../../src/base/exact-json.ts'
+import { tryParseJson } from '#src/base/exact-json.ts'
 
 export interface HttpRequest {
   /** Such as `GET /health`. */

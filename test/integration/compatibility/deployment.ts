@@ -4,9 +4,9 @@ import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { ProcessCluster } from '../../support/cluster.ts'
-import { BackgroundProcess, ENTRY, type Env, type ServerProcess } from '../../support/server-process.ts'
-import { SHIFTED_CLOCK_FLAGS } from '../../support/shifted-clock.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { BackgroundProcess, ENTRY, type Env, type ServerProcess } from '#support/server-process.ts'
+import { SHIFTED_CLOCK_FLAGS } from '#support/shifted-clock.ts'
 
 /** Stands for the studio's server in a fixture's queue file. */
 const STUDIO_URL = 'http://studio.test'

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { isObject } from '../../../src/base/exact-json.ts'
+import { isObject } from '#src/base/exact-json.ts'
 
 /** These fields hold the game's own JSON. An additional field in them could be hidden state. */
 const EXACT_FIELDS = ['state', 'data', 'result', 'summary', 'settings', 'metadata']

@@ -3,21 +3,21 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { TokenStore } from '../../../src/backend/auth/token-store.ts'
-import { sessionView, relocatedSessionView } from '../../../src/backend/schemas/session.ts'
-import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
+import { TokenStore } from '#src/backend/auth/token-store.ts'
+import { sessionView, relocatedSessionView } from '#src/backend/schemas/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
 import {
   SETTINGS_KEY,
   updateFolderSettings,
   withDataFolder,
-} from '../../../src/backend/storage/embedded/data-folder.ts'
-import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
-import type { Environment } from '../../../src/backend/storage/embedded/environment.ts'
-import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { FUTURE, FutureFields } from '../../support/future-fields.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
+} from '#src/backend/storage/embedded/data-folder.ts'
+import { openEmbeddedSessionStore } from '#src/backend/storage/embedded/embedded-session-store.ts'
+import type { Environment } from '#src/backend/storage/embedded/environment.ts'
+import type { OpenedStore } from '#src/backend/storage/opened-store.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { FUTURE, FutureFields } from '#support/future-fields.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { noStoreEvents } from '#support/no-events.ts'
 
 /**
  * A new table must be listed here. If its values have fields, the test must then rewrite one of them. The other tables have

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { FIXTURES } from '../../../scripts/release/fixtures.ts'
-import { ROOT } from '../../support/project-files.ts'
+import { ROOT } from '#support/project-files.ts'
 
 export interface Fixture {
   readonly version: string

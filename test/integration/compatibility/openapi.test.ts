@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { openApiDocument } from '../../../src/backend/api/openapi/openapi.ts'
+import { openApiDocument } from '#src/backend/api/openapi/openapi.ts'
 import { fixtures, readFixture, rejectBreakingChanges } from './fixtures.ts'
 import { findBreakingChanges, type OpenApi } from './openapi-changes.ts'
 

@@ -1,21 +1,18 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import type { ServerRegistry } from '../../../src/backend/regions/discovery/server-registry.ts'
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
-import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
-import { DatabaseHealth } from '../../support/simulation/fleet/database/faults.ts'
-import {
-  type RegistryTable,
-  SimServerRegistry,
-} from '../../support/simulation/fleet/database/sim-registry.ts'
-import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
-import { SimProcess } from '../../support/simulation/world/sim-process.ts'
-import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
-import { MemoryValues } from '../../support/memory-values.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
-import { clusterTablesContract } from '../../support/contract/cluster-tables-contract.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { ServerRegistry } from '#src/backend/regions/discovery/server-registry.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
+import { DatabaseHealth } from '#support/simulation/fleet/database/faults.ts'
+import { type RegistryTable, SimServerRegistry } from '#support/simulation/fleet/database/sim-registry.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { SimProcess } from '#support/simulation/world/sim-process.ts'
+import { openEmbeddedSessionStore } from '#src/backend/storage/embedded/embedded-session-store.ts'
+import { MemoryValues } from '#support/memory-values.ts'
+import { noStoreEvents } from '#support/no-events.ts'
+import { clusterTablesContract } from '#support/contract/cluster-tables-contract.ts'
 
 clusterTablesContract('embedded', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'gamemesh-tables-'))

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Readable, Writable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import type { Deadline } from '../../../src/base/runtime-port.ts'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
-import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
-import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
+import type { Deadline } from '#src/base/runtime-port.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
+import { openEmbeddedSessionStore } from '#src/backend/storage/embedded/embedded-session-store.ts'
+import { noStoreEvents } from '#support/no-events.ts'
 
 const HOLDER = join(import.meta.dirname, '../../support/lock-holder.ts')
 const LONG_MS = 20_000

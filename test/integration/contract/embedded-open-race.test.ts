@@ -4,12 +4,12 @@ import { mkdtemp, realpath, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from '@jest/globals'
-import type { ClusterValues } from '../../../src/backend/regions/cluster-secret.ts'
-import { withFolderValues } from '../../../src/backend/storage/embedded/data-folder.ts'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
-import { eventually } from '../../support/eventually.ts'
-import { itNeeding } from '../../support/needs.ts'
+import type { ClusterValues } from '#src/backend/regions/cluster-secret.ts'
+import { withFolderValues } from '#src/backend/storage/embedded/data-folder.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
+import { eventually } from '#support/eventually.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const ENVIRONMENT_MODULE = new URL('../../../src/backend/storage/embedded/environment.ts', import.meta.url)
 const PAUSE_MICROSECONDS = 1_000_000

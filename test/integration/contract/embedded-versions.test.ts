@@ -1,9 +1,9 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { DATA_FILE, VERSION_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
-import { version } from '../../../src/platform/version.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
+import { DATA_FILE, VERSION_FILE } from '#src/backend/storage/embedded/data-file.ts'
+import { version } from '#src/platform/version.ts'
+import { InProcessCluster } from '#support/cluster.ts'
 
 let cluster: InProcessCluster
 

@@ -1,11 +1,11 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
-import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
-import { noStoreEvents } from '../../support/no-events.ts'
-import { sessionStoreContract } from '../../support/contract/session-store-contract.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { openEmbeddedSessionStore } from '#src/backend/storage/embedded/embedded-session-store.ts'
+import { noStoreEvents } from '#support/no-events.ts'
+import { sessionStoreContract } from '#support/contract/session-store-contract.ts'
 
 sessionStoreContract('embedded', async (sessionSettings) => {
   const runtime = systemRuntime()

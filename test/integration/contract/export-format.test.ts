@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { version } from '../../../src/platform/version.ts'
-import { InProcessCluster } from '../../support/cluster.ts'
+import { version } from '#src/platform/version.ts'
+import { InProcessCluster } from '#support/cluster.ts'
 
 const TICKET = { kind: 'tickets', key: 'alice', version: 1, data: '{}', expiresAtMs: 8e12 }
 

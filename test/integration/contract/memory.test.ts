@@ -1,6 +1,6 @@
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
-import { memorySessionStore, MemoryTables } from '../../support/memory-session-store.ts'
-import { sessionStoreContract } from '../../support/contract/session-store-contract.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { memorySessionStore, MemoryTables } from '#support/memory-session-store.ts'
+import { sessionStoreContract } from '#support/contract/session-store-contract.ts'
 
 sessionStoreContract('in-memory tables', async (sessionSettings) => {
   const tables = new MemoryTables()

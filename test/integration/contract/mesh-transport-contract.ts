@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
-import type { Transport } from '../../../src/mesh/transport/transport.ts'
+import type { Transport } from '#src/mesh/transport/transport.ts'
 import { TestNode, encodeFrame } from './mesh-transport/test-node.ts'
 
 export interface TransportWorld {

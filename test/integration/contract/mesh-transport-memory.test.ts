@@ -1,4 +1,4 @@
-import { MemoryHub } from '../../../src/mesh/transport/memory.ts'
+import { MemoryHub } from '#src/mesh/transport/memory.ts'
 import { describeTransport } from './mesh-transport-contract.ts'
 
 describeTransport('memory', () => {

@@ -1,4 +1,4 @@
-import { mutualTlsLayer } from '../../../src/mesh/transport/tls-mutual.ts'
+import { mutualTlsLayer } from '#src/mesh/transport/tls-mutual.ts'
 import { describeTransport } from './mesh-transport-contract.ts'
 import { certificateFiles, tcpTransport, unusedAddress } from './mesh-transport/tcp-world.ts'
 

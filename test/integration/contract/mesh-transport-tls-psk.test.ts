@@ -1,4 +1,4 @@
-import { pskLayer } from '../../../src/mesh/transport/tls-psk.ts'
+import { pskLayer } from '#src/mesh/transport/tls-psk.ts'
 import { describeTransport } from './mesh-transport-contract.ts'
 import { CLUSTER, tcpTransport, unusedAddress } from './mesh-transport/tcp-world.ts'
 

@@ -1,3 +1,3 @@
-import { sessionEventsContract } from '../../support/contract/session-events-contract.ts'
+import { sessionEventsContract } from '#support/contract/session-events-contract.ts'
 
 sessionEventsContract(async () => ({}))

@@ -1,12 +1,12 @@
-import { seededStream } from '../../../src/base/rng.ts'
-import { Coordinator } from '../../support/simulation/fleet/database/coordinator.ts'
-import { CrashPlan, DatabaseHealth } from '../../support/simulation/fleet/database/faults.ts'
-import { SimDatabase } from '../../support/simulation/fleet/database/sim-database.ts'
-import { SimTables } from '../../support/simulation/fleet/database/sim-tables.ts'
-import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
-import { SimProcess } from '../../support/simulation/world/sim-process.ts'
-import { Tally } from '../../../src/lab/simulator/world/trace.ts'
-import { tablePortContract } from '../../support/contract/table-port-contract.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { Coordinator } from '#support/simulation/fleet/database/coordinator.ts'
+import { CrashPlan, DatabaseHealth } from '#support/simulation/fleet/database/faults.ts'
+import { SimDatabase } from '#support/simulation/fleet/database/sim-database.ts'
+import { SimTables } from '#support/simulation/fleet/database/sim-tables.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { SimProcess } from '#support/simulation/world/sim-process.ts'
+import { Tally } from '#src/lab/simulator/world/trace.ts'
+import { tablePortContract } from '#support/contract/table-port-contract.ts'
 
 /** Longer than any fault-free statement, and longer than the replication lag. */
 const MAX_CALL_MS = 100

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { closeSync, constants, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { itNeeding } from '../../support/needs.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const LOG = JSON.stringify(new URL('../../../src/platform/log.ts', import.meta.url).href)
 

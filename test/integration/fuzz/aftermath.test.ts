@@ -1,4 +1,4 @@
-import { fuzzAftermath } from '../../support/fuzz/aftermath/aftermath.ts'
+import { fuzzAftermath } from '#support/fuzz/aftermath/aftermath.ts'
 
 // The seed is fixed, so that a commit always gets the same inputs. `test/full/fuzz` tries a new seed in every run.
 fuzzAftermath({

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { SCHEMA_STEPS } from '../../../src/backend/storage/cassandra/schema/schema-steps.ts'
+import { SCHEMA_STEPS } from '#src/backend/storage/cassandra/schema/schema-steps.ts'
 
 const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../docs/operate/backups.md'), 'utf8')
 

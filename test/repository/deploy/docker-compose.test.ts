@@ -3,15 +3,15 @@ import { join, resolve } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { parse } from 'yaml'
-import { variables as serverVariables } from '../../../src/backend/config/variables.ts'
-import { IMAGE_SETTINGS, settingsAsJvmFlags } from '../../support/cassandra/settings.ts'
+import { variables as serverVariables } from '#src/backend/config/variables.ts'
+import { IMAGE_SETTINGS, settingsAsJvmFlags } from '#support/cassandra/settings.ts'
 import {
   PLAYER_KEY,
   parseConfig,
   longestStopMs,
   unknownVariables,
   wrongVariables,
-} from '../../support/server-environment.ts'
+} from '#support/server-environment.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it } from '@jest/globals'
 import { PINNED_VERSION } from '../../../scripts/pinned-node.js'
-import { itNeeding } from '../../support/needs.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')

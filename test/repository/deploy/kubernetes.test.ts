@@ -4,17 +4,17 @@ import { join } from 'node:path'
 import { describe, expect } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { parseAllDocuments } from 'yaml'
-import { meshAddresses } from '../../../src/backend/startup/mesh-node.ts'
-import { post } from '../../support/backend/api-fixture.ts'
-import { newMain } from '../../support/backend/composed-main.ts'
-import { itNeeding } from '../../support/needs.ts'
+import { meshAddresses } from '#src/backend/startup/mesh-node.ts'
+import { post } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { itNeeding } from '#support/needs.ts'
 import {
   PLAYER_KEY,
   parseConfig,
   longestStopMs,
   unknownVariables,
   wrongVariables,
-} from '../../support/server-environment.ts'
+} from '#support/server-environment.ts'
 
 const OVERLAYS = join(import.meta.dirname, '../../../deploy/kubernetes/overlays')
 const POD_NAME = 'gamemesh-7d9c6b5f4d-x2x7k'

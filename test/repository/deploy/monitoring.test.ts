@@ -2,20 +2,20 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from '@jest/globals'
 import { parse } from 'yaml'
-import { StoreUnavailableError } from '../../../src/backend/storage/errors.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import {
   parseRegistryRows,
   toLeasedRow,
   type ServerLease,
   toLeaseRow,
-} from '../../../src/backend/regions/discovery/server-registry.ts'
-import { createMetrics } from '../../../src/backend/telemetry/metrics.ts'
-import { get, post } from '../../support/backend/api-fixture.ts'
-import { newMain } from '../../support/backend/composed-main.ts'
-import { directRules } from '../../support/direct-rules.ts'
-import { memoryMatchPorts, testQueues } from '../../support/memory-matches.ts'
-import * as secretRules from '../../support/secret-rules.ts'
-import { MESH_OF_ONE } from '../../support/shared-store-servers.ts'
+} from '#src/backend/regions/discovery/server-registry.ts'
+import { createMetrics } from '#src/backend/telemetry/metrics.ts'
+import { get, post } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { memoryMatchPorts, testQueues } from '#support/memory-matches.ts'
+import * as secretRules from '#support/secret-rules.ts'
+import { MESH_OF_ONE } from '#support/shared-store-servers.ts'
 import { parsePromql, selects, type Series, parseSeries } from './promql.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')

@@ -2,9 +2,9 @@ import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { Router } from 'express'
 import { parse } from 'yaml'
-import { fixture } from '../../support/backend/api-fixture.ts'
-import { readProjectFile } from '../../support/project-files.ts'
-import { longestStopMs, parseConfig, unknownVariables } from '../../support/server-environment.ts'
+import { fixture } from '#support/backend/api-fixture.ts'
+import { readProjectFile } from '#support/project-files.ts'
+import { longestStopMs, parseConfig, unknownVariables } from '#support/server-environment.ts'
 
 /** The file as Compose resolves it if `.env` sets only DOMAIN. */
 const compose = parse(

@@ -11,7 +11,7 @@ import {
   syncVersion,
   VERSIONED_FILES,
 } from '../../../scripts/release/version.ts'
-import { ROOT } from '../../support/project-files.ts'
+import { ROOT } from '#support/project-files.ts'
 
 const MANIFESTS = ['package.json', 'package-lock.json']
 

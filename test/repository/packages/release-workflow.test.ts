@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { parse } from 'yaml'
-import { readProjectFile } from '../../support/project-files.ts'
+import { readProjectFile } from '#support/project-files.ts'
 
 interface Job {
   readonly needs?: string | readonly string[]

@@ -2,7 +2,7 @@
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { readProjectFile, ROOT } from '../../support/project-files.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
 
 const PACKAGE = 'packages/csharp'
 /** Unity does not import a folder whose name ends in a tilde. `bin` and `obj` are the output of a local build. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { readProject, readProjectFile } from '../../support/project-files.ts'
+import { readProject, readProjectFile } from '#support/project-files.ts'
 
 interface PackageFile {
   readonly dependencies: Readonly<Record<string, string>>

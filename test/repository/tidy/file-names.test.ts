@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { readProject } from '../../support/project-files.ts'
+import { readProject } from '#support/project-files.ts'
 
 /** A folder can also be named after a minor version. */
 const KEBAB_CASE = /^[\w/-]*\/(\d+\.\d+\/)?[a-z0-9]+(-[a-z0-9]+)*(\.[a-z]+)+$/

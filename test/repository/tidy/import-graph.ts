@@ -1,5 +1,5 @@
 import { type ESTree, parseSync, Visitor } from 'rolldown/utils'
-import { resolveImport, type Sources } from '../../support/project-files.ts'
+import { resolveImport, type Sources } from '#support/project-files.ts'
 
 export interface Import {
   readonly from: string
@@ -20,7 +20,7 @@ function importsOf(from: string, source: string): Import[] {
   const add = (node: ESTree.Node | null | undefined, { isDynamic = false } = {}) => {
     if (node?.type !== 'Literal' && node?.type !== 'TemplateLiteral') return
     const specifier = textOf(node).slice(1, -1)
-    const isFile = specifier.startsWith('.')
+    const isFile = /^[.#]/.test(specifier)
     imports.push({ from, to: isFile ? resolveImport(from, specifier) : specifier, isFile, isDynamic })
   }
 

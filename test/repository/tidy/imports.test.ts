@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { readProject } from '../../support/project-files.ts'
+import { readProject } from '#support/project-files.ts'
 import { mayImportFile } from './areas.ts'
 import { findCycles, findImports, type Import } from './import-graph.ts'
 import { mayImportPackage } from './packages.ts'

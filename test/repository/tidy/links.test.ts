@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { readProject, resolveImport, ROOT, type Sources } from '../../support/project-files.ts'
+import { readProject, resolveImport, ROOT, type Sources } from '#support/project-files.ts'
 
 /** Returns the anchors that GitHub generates for a page's headings. */
 function anchors(page: string): string[] {

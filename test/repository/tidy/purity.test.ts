@@ -1,6 +1,6 @@
 // .oxlintrc.json keeps the clock, randomness and I/O out of simulated code, but it has no rule for this case.
 import { expect, it } from '@jest/globals'
-import { readProject } from '../../support/project-files.ts'
+import { readProject } from '#support/project-files.ts'
 
 /** Matches `Date()`, and `new Date` without an argument. */
 const CURRENT_DATE = /(?<!new )\bDate\(|new Date\b(?!\(\s*[^\s)])/

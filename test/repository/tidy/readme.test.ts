@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { readProjectFile } from '../../support/project-files.ts'
+import { readProjectFile } from '#support/project-files.ts'
 
 /** Extracts the parts of a README that must not differ between languages. */
 function outline(path: string) {

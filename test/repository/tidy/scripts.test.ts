@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { readProject, readProjectFile } from '../../support/project-files.ts'
+import { readProject, readProjectFile } from '#support/project-files.ts'
 
 /**
  * Running `node scripts/setup.js` directly would make the shell cache that `node` and miss the pinned version that

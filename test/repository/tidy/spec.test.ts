@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { readProject, readProjectFile } from '../../support/project-files.ts'
+import { readProject, readProjectFile } from '#support/project-files.ts'
 import { parseRuleIds, findSpecErrors } from './spec.ts'
 
 const tests = new Map(

@@ -1,5 +1,5 @@
 import { parseSync } from 'rolldown/utils'
-import type { Sources } from '../../support/project-files.ts'
+import type { Sources } from '#support/project-files.ts'
 
 /**
  * Matches `[SES-1]` or `[SES-1, SES-4]` anywhere in a test title. IDs without brackets, such as RFC-9457, are ignored.

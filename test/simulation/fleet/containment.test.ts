@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { runChaos } from '../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
-import { runFleet } from '../../support/simulation/fleet/fleet.ts'
-import { failingEngines } from '../../support/failing-engine.ts'
+import { runChaos } from '#src/lab/simulator/cluster/chaos/run-chaos.ts'
+import { runFleet } from '#support/simulation/fleet/fleet.ts'
+import { failingEngines } from '#support/failing-engine.ts'
 
 const plantBug = failingEngines()
 

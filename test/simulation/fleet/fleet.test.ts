@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { runFleet } from '../../support/simulation/fleet/fleet.ts'
-import { randomPlan } from '../../support/simulation/fleet/fleet-plan.ts'
-import { ALL_CRASH_POINTS } from '../../support/simulation/fleet/fleet-seeds.ts'
+import { runFleet } from '#support/simulation/fleet/fleet.ts'
+import { randomPlan } from '#support/simulation/fleet/fleet-plan.ts'
+import { ALL_CRASH_POINTS } from '#support/simulation/fleet/fleet-seeds.ts'
 
 const SECONDS = 20
 const MATCH_SEED = 39

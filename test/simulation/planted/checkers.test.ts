@@ -1,8 +1,8 @@
 import { globSync } from 'node:fs'
 import { expect, it } from '@jest/globals'
-import { readProjectFile, ROOT } from '../../support/project-files.ts'
-import { PLANTED_BUGS } from '../../support/simulation/planted/backend-bugs.ts'
-import { PLANTED_ENGINE_BUGS } from '../../support/simulation/planted/engine-bugs.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
+import { PLANTED_BUGS } from '#support/simulation/planted/backend-bugs.ts'
+import { PLANTED_ENGINE_BUGS } from '#support/simulation/planted/engine-bugs.ts'
 
 /** Matches a line of a union type, and captures its string without the quotes. */
 const UNION_MEMBER = /^ {2}\| ['"](.+)['"]$/gm

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { ROOT } from '../../support/project-files.ts'
-import { filesWithPlantedBugs } from '../../support/simulation/planted/find-in-files.ts'
+import { ROOT } from '#support/project-files.ts'
+import { filesWithPlantedBugs } from '#support/simulation/planted/find-in-files.ts'
 
 it.each(['src', 'web'])(
   '[SIM-13] %s/, from which the image and the packages are built, has no planted bugs',

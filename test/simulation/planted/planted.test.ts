@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { PLANTED_BUGS } from '../../support/simulation/planted/backend-bugs.ts'
-import { findBug } from '../../support/simulation/planted/find-bug.ts'
-import { type PlantedBug, RACING_CLIENTS } from '../../support/simulation/planted/planted-bug.ts'
+import { PLANTED_BUGS } from '#support/simulation/planted/backend-bugs.ts'
+import { findBug } from '#support/simulation/planted/find-bug.ts'
+import { type PlantedBug, RACING_CLIENTS } from '#support/simulation/planted/planted-bug.ts'
 
 const SECONDS = 3
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
 import { describe, expect, it } from '@jest/globals'
-import { RealTimeGuard } from '../../support/simulation/world/real-time-guard.ts'
+import { RealTimeGuard } from '#support/simulation/world/real-time-guard.ts'
 
 describe('the real-time guard', () => {
   it('records each use and restores the global functions', () => {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../src/base/rng.ts'
-import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
-import { GOOD_LINKS, Links } from '../../../src/lab/simulator/world/links.ts'
-import { type RequestFault, SimNetwork } from '../../support/simulation/world/sim-network.ts'
-import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
-import { SimProcess } from '../../support/simulation/world/sim-process.ts'
-import { Tally, Trace } from '../../../src/lab/simulator/world/trace.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { RegionUnreachableError } from '#src/backend/regions/errors.ts'
+import { GOOD_LINKS, Links } from '#src/lab/simulator/world/links.ts'
+import { type RequestFault, SimNetwork } from '#support/simulation/world/sim-network.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { SimProcess } from '#support/simulation/world/sim-process.ts'
+import { Tally, Trace } from '#src/lab/simulator/world/trace.ts'
 
 const WORK_MS = 30
 const CLIENT_TIMEOUT_MS = 5_000

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
-import { SimClock } from '../../support/simulation/world/sim-clock.ts'
-import { SimProcess, simRuntime } from '../../support/simulation/world/sim-process.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { SimClock } from '#support/simulation/world/sim-clock.ts'
+import { SimProcess, simRuntime } from '#support/simulation/world/sim-process.ts'
 
 function world() {
   const scheduler = new Scheduler()

@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../src/base/rng.ts'
-import type { ClientSocket, SocketListener } from '../../../src/platform/http/sockets.ts'
-import { GOOD_LINKS, Links } from '../../../src/lab/simulator/world/links.ts'
-import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
-import { SimNetwork } from '../../support/simulation/world/sim-network.ts'
-import { SimProcess } from '../../support/simulation/world/sim-process.ts'
-import { SimSocket } from '../../support/simulation/world/sim-socket.ts'
-import { Tally, Trace } from '../../../src/lab/simulator/world/trace.ts'
+import { seededStream } from '#src/base/rng.ts'
+import type { ClientSocket, SocketListener } from '#src/platform/http/sockets.ts'
+import { GOOD_LINKS, Links } from '#src/lab/simulator/world/links.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { SimNetwork } from '#support/simulation/world/sim-network.ts'
+import { SimProcess } from '#support/simulation/world/sim-process.ts'
+import { SimSocket } from '#support/simulation/world/sim-socket.ts'
+import { Tally, Trace } from '#src/lab/simulator/world/trace.ts'
 
 const NUMBERS = Array.from({ length: 20 }, (_, index) => String(index))
 

@@ -1,10 +1,10 @@
-import { backfillRound } from '../../../src/backend/matchmaking/matcher/backfill.ts'
-import type { Pausable } from '../../../src/backend/matchmaking/matcher/pausable.ts'
-import type { Fill, Proposal } from '../../../src/backend/matchmaking/matcher/proposal.ts'
-import { matchRound } from '../../../src/backend/matchmaking/matcher/round.ts'
-import type { Queue } from '../../../src/backend/matchmaking/queue.ts'
-import { type Offer, type TicketRequest, toParty } from '../../../src/backend/matchmaking/ticket.ts'
-import type { Vacancy } from '../../../src/backend/matches/vacancy.ts'
+import { backfillRound } from '#src/backend/matchmaking/matcher/backfill.ts'
+import type { Pausable } from '#src/backend/matchmaking/matcher/pausable.ts'
+import type { Fill, Proposal } from '#src/backend/matchmaking/matcher/proposal.ts'
+import { matchRound } from '#src/backend/matchmaking/matcher/round.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { type Offer, type TicketRequest, toParty } from '#src/backend/matchmaking/ticket.ts'
+import type { Vacancy } from '#src/backend/matches/vacancy.ts'
 import { DUEL } from '../memory-matches.ts'
 
 export const NOW_MS = 1_800_000_000_000

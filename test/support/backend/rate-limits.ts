@@ -1,5 +1,5 @@
-import { PLAYER_REQUESTS, type RateLimiter } from '../../../src/backend/auth/rate-limiter.ts'
-import type { Caller } from '../../../src/platform/http/callers.ts'
+import { PLAYER_REQUESTS, type RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import type { Caller } from '#src/platform/http/callers.ts'
 
 export function tryCharge(limiter: RateLimiter, caller: Caller, units: number): boolean {
   try {

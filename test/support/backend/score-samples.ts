@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
-import { HybridClock } from '../../../src/mesh/crdt/hlc.ts'
-import { lastWriterForm, type PlayerForm } from '../../../src/gossiper/player-form.ts'
-import { type BoardOptions, PlayerBoard } from '../../../src/gossiper/player-board.ts'
-import { MAX_SCORE, MIN_SCORE, type PlayerState } from '../../../src/backend/players/player.ts'
+import { HybridClock } from '#src/mesh/crdt/hlc.ts'
+import { lastWriterForm, type PlayerForm } from '#src/gossiper/player-form.ts'
+import { type BoardOptions, PlayerBoard } from '#src/gossiper/player-board.ts'
+import { MAX_SCORE, MIN_SCORE, type PlayerState } from '#src/backend/players/player.ts'
 
 /** A wall-clock time in nanoseconds. */
 export const NOON = 1_700_000_000_000_000_000n

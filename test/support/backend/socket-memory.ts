@@ -2,21 +2,13 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { getHeapSpaceStatistics } from 'node:v8'
-import type { Rules } from '../../../src/backend/index.ts'
-import {
-  type ClientMessage,
-  MAX_MESSAGE_BYTES,
-  MAX_WATCHED_PLAYERS,
-} from '../../../src/backend/live/protocol.ts'
-import { MAX_OPEN_SEATS } from '../../../src/backend/matches/async/async-match.ts'
-import {
-  MAX_MOVE_BYTES,
-  MAX_STATE_BYTES,
-  MOVES_PER_SECOND,
-} from '../../../src/backend/matches/match-config.ts'
-import { MAX_METADATA_LENGTH } from '../../../src/backend/players/player.ts'
-import { MAX_MEASURED_REGIONS } from '../../../src/backend/schemas/session.ts'
-import { MAX_USER_ID_LENGTH } from '../../../src/backend/sessions/session.ts'
+import type { Rules } from '#src/backend/index.ts'
+import { type ClientMessage, MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '#src/backend/live/protocol.ts'
+import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
+import { MAX_MOVE_BYTES, MAX_STATE_BYTES, MOVES_PER_SECOND } from '#src/backend/matches/match-config.ts'
+import { MAX_METADATA_LENGTH } from '#src/backend/players/player.ts'
+import { MAX_MEASURED_REGIONS } from '#src/backend/schemas/session.ts'
+import { MAX_USER_ID_LENGTH } from '#src/backend/sessions/session.ts'
 import { collectGarbage } from '../collect-garbage.ts'
 import { directRules } from '../direct-rules.ts'
 import { testQueues } from '../memory-matches.ts'

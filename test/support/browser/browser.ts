@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Browser, type BrowserServer, chromium, type LaunchOptions } from 'playwright-core'
 import { installTool } from '../../../scripts/install-tool.ts'
-import { errorMessage } from '../../../src/base/errors.ts'
+import { errorMessage } from '#src/base/errors.ts'
 
 /** Holds the address of the browser that Jest's global setup starts for all test files. */
 export const BROWSER_ENDPOINT = 'GAMEMESH_TEST_BROWSER'

@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core'
-import type { Point } from '../../../web/lab/stage/geometry.ts'
-import { placeNodes } from '../../../web/lab/stage/layout.ts'
-import { nodePoint } from '../../../web/lab/stage/links.ts'
+import type { Point } from '#web/lab/stage/geometry.ts'
+import { placeNodes } from '#web/lab/stage/layout.ts'
+import { nodePoint } from '#web/lab/stage/links.ts'
 import { pauseClock } from './visit.ts'
 
 export async function setField(page: Page, label: string, value: string): Promise<void> {

@@ -1,15 +1,15 @@
 import cassandra from 'cassandra-driver'
 import { v4 } from 'uuid'
-import type { Deadline } from '../../../src/base/runtime-port.ts'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
-import { DEFAULT_SESSION_SETTINGS } from '../../../src/backend/sessions/session.ts'
+import type { Deadline } from '#src/base/runtime-port.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
 import {
   openCassandraSessionStore,
   withCassandraValues,
-} from '../../../src/backend/storage/cassandra/open-session-store.ts'
-import type { CassandraOptions } from '../../../src/backend/storage/cassandra/options.ts'
-import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
+} from '#src/backend/storage/cassandra/open-session-store.ts'
+import type { CassandraOptions } from '#src/backend/storage/cassandra/options.ts'
+import type { OpenedStore } from '#src/backend/storage/opened-store.ts'
 import { CASSANDRA_IS_DISPOSABLE } from './settings.ts'
 import { noStoreEvents } from '../no-events.ts'
 

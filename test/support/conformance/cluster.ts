@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { connect, type GameSession } from '../../../src/client/index.ts'
+import { connect, type GameSession } from '#src/client/index.ts'
 import { FaultyProxy } from '../e2e/faulty-proxy.ts'
 import {
   type Address,

@@ -3,7 +3,7 @@ import { execFile, execFileSync } from 'node:child_process'
 import { copyFileSync, existsSync, globSync, mkdtempSync, renameSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { errorMessage } from '../../../src/base/errors.ts'
+import { errorMessage } from '#src/base/errors.ts'
 import { TEST_FOLDER } from '../cassandra/own.ts'
 import { ROOT } from '../project-files.ts'
 

@@ -7,7 +7,7 @@ import {
   type Match,
   type MatchEntry,
   type MatchEvents,
-} from '../../../src/client/index.ts'
+} from '#src/client/index.ts'
 
 /** The fields of all commands. Each command has only some of them, and the client validates their values. */
 interface Command {

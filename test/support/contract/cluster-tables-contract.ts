@@ -4,8 +4,8 @@ import {
   toDrainRow,
   toOutageRow,
   type ServerDescriptor,
-} from '../../../src/backend/regions/discovery/server-registry.ts'
-import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
+} from '#src/backend/regions/discovery/server-registry.ts'
+import type { OpenedStore } from '#src/backend/storage/opened-store.ts'
 
 type Store = Pick<OpenedStore, 'clusterValues' | 'serverRegistry'>
 

@@ -1,18 +1,18 @@
 import { afterAll, beforeAll } from '@jest/globals'
-import type { Deadline, Runtime } from '../../../src/base/runtime-port.ts'
-import type { RelocationCommand, StartCommand } from '../../../src/backend/sessions/decide.ts'
+import type { Deadline, Runtime } from '#src/base/runtime-port.ts'
+import type { RelocationCommand, StartCommand } from '#src/backend/sessions/decide.ts'
 import type {
   ActiveSessionsQuery,
   ListPosition,
   SessionPage,
   SessionStore,
   UserSessionsQuery,
-} from '../../../src/backend/sessions/ports.ts'
+} from '#src/backend/sessions/ports.ts'
 import {
   DEFAULT_SESSION_SETTINGS,
   type Session,
   type SessionSettings,
-} from '../../../src/backend/sessions/session.ts'
+} from '#src/backend/sessions/session.ts'
 
 /** What a store implementation provides to the contract tests. Any number of servers can open the same data. */
 export interface StoresUnderTest {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { expect, it } from '@jest/globals'
-import type { MatchScanner, MatchStore, ScannedMatch } from '../../../src/backend/matches/ports.ts'
-import { type Runtime, withDeadline } from '../../../src/base/runtime-port.ts'
+import type { MatchScanner, MatchStore, ScannedMatch } from '#src/backend/matches/ports.ts'
+import { type Runtime, withDeadline } from '#src/base/runtime-port.ts'
 import { matchStoreClient, row } from './match-store-contract.ts'
 
 export interface MatchScannerUnderTest extends AsyncDisposable {

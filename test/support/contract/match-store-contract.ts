@@ -6,10 +6,10 @@ import type {
   MatchStore,
   MatchTable,
   VersionedRow,
-} from '../../../src/backend/matches/ports.ts'
-import { OutcomeUnknownError } from '../../../src/backend/storage/errors.ts'
-import { OperatingError } from '../../../src/base/errors.ts'
-import { type Deadline, type Runtime, withDeadline } from '../../../src/base/runtime-port.ts'
+} from '#src/backend/matches/ports.ts'
+import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
+import { OperatingError } from '#src/base/errors.ts'
+import { type Deadline, type Runtime, withDeadline } from '#src/base/runtime-port.ts'
 
 export interface MatchStoresUnderTest {
   readonly runtime: Runtime

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { fnv1a } from '../../../src/base/rng.ts'
-import { type Deadline, type Runtime, withDeadline } from '../../../src/base/runtime-port.ts'
-import { MAX_SCORE, MIN_SCORE } from '../../../src/backend/players/player.ts'
-import { type PlayerWrite, SessionErasedError, toState } from '../../../src/backend/players/player-row.ts'
-import type { PlayerStore } from '../../../src/backend/players/player-store.ts'
+import { fnv1a } from '#src/base/rng.ts'
+import { type Deadline, type Runtime, withDeadline } from '#src/base/runtime-port.ts'
+import { MAX_SCORE, MIN_SCORE } from '#src/backend/players/player.ts'
+import { type PlayerWrite, SessionErasedError, toState } from '#src/backend/players/player-row.ts'
+import type { PlayerStore } from '#src/backend/players/player-store.ts'
 
 interface PlayersUnderTest {
   readonly runtime: Runtime

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
 import request from 'supertest'
-import type { SessionEvent } from '../../../src/backend/index.ts'
-import { SWEEP_GRACE_MS } from '../../../src/backend/sessions/expiry-sweep.ts'
+import type { SessionEvent } from '#src/backend/index.ts'
+import { SWEEP_GRACE_MS } from '#src/backend/sessions/expiry-sweep.ts'
 import { InProcessCluster } from '../cluster.ts'
 import { eventually } from '../eventually.ts'
 

@@ -1,4 +1,4 @@
-import { type RandomStream, between, integerBelow, seededStream } from '../../../src/base/rng.ts'
+import { type RandomStream, between, integerBelow, seededStream } from '#src/base/rng.ts'
 import { eventually } from '../eventually.ts'
 import { readFinalState, retryAllCalls } from './final-state.ts'
 import { checkHistory } from './checker.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type RandomStream, integerBelow } from '../../../src/base/rng.ts'
+import { type RandomStream, integerBelow } from '#src/base/rng.ts'
 import type { Client } from './client.ts'
 import { REGIONAL_NAMES, type ServerName } from './server-names.ts'
 

@@ -1,6 +1,6 @@
 import request from 'supertest'
-import type { OnMatchEvent } from '../../../src/backend/index.ts'
-import { matchListResponse, ticketResponse } from '../../../src/backend/schemas/match.ts'
+import type { OnMatchEvent } from '#src/backend/index.ts'
+import { matchListResponse, ticketResponse } from '#src/backend/schemas/match.ts'
 import type { InProcessCluster } from '../cluster.ts'
 import { SECRET_RULES } from '../queues.ts'
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { expect } from '@jest/globals'
 import request from 'supertest'
-import type { SessionEvent } from '../../../src/backend/index.ts'
+import type { SessionEvent } from '#src/backend/index.ts'
 import { InProcessCluster, waitForRegions } from '../cluster.ts'
 import { eventually } from '../eventually.ts'
 import { FeedClient } from './live-server.ts'

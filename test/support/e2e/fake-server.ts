@@ -1,7 +1,7 @@
-import { createApp } from '../../../src/backend/app.ts'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { type HttpServer, listen, type ServerLimits } from '../../../src/platform/http/listen.ts'
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { createApp } from '#src/backend/app.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { type HttpServer, listen, type ServerLimits } from '#src/platform/http/listen.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
 import { FakeDeps } from '../backend/api-fixture.ts'
 
 export interface FakeServer {

@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { type Server, createServer } from 'node:net'
-import { requestStop, untilEnded } from '../../../src/cli/up/child-process.ts'
-import { SERVER_V8_FLAGS } from '../../../src/cli/v8-flags.ts'
+import { requestStop, untilEnded } from '#src/cli/up/child-process.ts'
+import { SERVER_V8_FLAGS } from '#src/cli/v8-flags.ts'
 import { ENTRY } from '../server-process.ts'
 
 /** On Windows, every signal kills immediately, so tests request a graceful shutdown over IPC instead. */

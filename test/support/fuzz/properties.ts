@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { PROBLEM_TYPE } from '../../../src/platform/http/headers.ts'
-import { parseWithEscapedKeys } from '../../../src/base/exact-json.ts'
-import { stateProblem, ticketProblem } from '../../../src/backend/schemas/match.ts'
+import { PROBLEM_TYPE } from '#src/platform/http/headers.ts'
+import { parseWithEscapedKeys } from '#src/base/exact-json.ts'
+import { stateProblem, ticketProblem } from '#src/backend/schemas/match.ts'
 
 export interface Response {
   readonly status: number

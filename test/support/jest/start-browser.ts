@@ -1,4 +1,4 @@
-import { errorMessage } from '../../../src/base/errors.ts'
+import { errorMessage } from '#src/base/errors.ts'
 import { BROWSER_ENDPOINT, startBrowser } from '../browser/browser.ts'
 import globalSetup, { setEnv, teardownSteps } from './global-setup.ts'
 import { type ProjectConfig, skipProject } from './skip-project.ts'

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { connect, type ConnectOptions, type GameSession, type Match } from '../../../src/client/index.ts'
+import { connect, type ConnectOptions, type GameSession, type Match } from '#src/client/index.ts'
 import { eventually } from '../eventually.ts'
 import { inParallel } from './server-cluster.ts'
 import { Pacer } from './pacer.ts'

@@ -1,4 +1,4 @@
-import { SERVER_V8_FLAGS } from '../../../src/cli/v8-flags.ts'
+import { SERVER_V8_FLAGS } from '#src/cli/v8-flags.ts'
 import { ProcessCluster } from '../cluster.ts'
 import { eventually } from '../eventually.ts'
 import { DUEL_QUEUES } from '../queues.ts'

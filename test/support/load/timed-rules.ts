@@ -1,5 +1,5 @@
 // The rules of a game in which two players take timed turns. The state records everything that the benchmark checks.
-import type { RulesContext, RulesEvent, RulesOutcome } from '../../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/index.ts'
 
 export const TURN_MS = 15_000
 

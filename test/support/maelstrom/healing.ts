@@ -1,5 +1,5 @@
-import { integerBelow } from '../../../src/base/rng.ts'
-import type { NodeProgram } from '../../../src/lab/maelstrom/node/node-port.ts'
+import { integerBelow } from '#src/base/rng.ts'
+import type { NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
 import { type NetworkOptions, VirtualNetwork } from './virtual-network.ts'
 
 export interface HealingRun extends NetworkOptions {

@@ -1,8 +1,8 @@
-import { assert } from '../../../src/base/errors.ts'
-import { EventHeap } from '../../../src/base/event-heap.ts'
-import { type RandomStream, seededStream } from '../../../src/base/rng.ts'
-import type { MaelstromNode, NodeProgram } from '../../../src/lab/maelstrom/node/node-port.ts'
-import type { Body, Envelope } from '../../../src/lab/maelstrom/protocol/messages.ts'
+import { assert } from '#src/base/errors.ts'
+import { EventHeap } from '#src/base/event-heap.ts'
+import { type RandomStream, seededStream } from '#src/base/rng.ts'
+import type { MaelstromNode, NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
+import type { Body, Envelope } from '#src/lab/maelstrom/protocol/messages.ts'
 
 export interface NetworkOptions {
   readonly nodes: number

@@ -6,9 +6,9 @@ import {
   MAX_KEY_BYTES,
   MAX_NAME_LENGTH,
   MAX_VALUE_TYPE,
-} from '../../../src/mesh/wire/limits.ts'
-import type { Delta, DigestRow, Entry, MemberRow, Message, Piece } from '../../../src/mesh/wire/messages.ts'
-import { isKey, utf8Length } from '../../../src/mesh/wire/strings.ts'
+} from '#src/mesh/wire/limits.ts'
+import type { Delta, DigestRow, Entry, MemberRow, Message, Piece } from '#src/mesh/wire/messages.ts'
+import { isKey, utf8Length } from '#src/mesh/wire/strings.ts'
 import { anyString } from '../any-string.ts'
 
 const number = fc.oneof(fc.integer({ min: 0, max: 300 }), fc.maxSafeNat())

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { seededStream } from '../../../src/base/rng.ts'
-import { MESSAGE_TYPES } from '../../../src/mesh/wire/bodies.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { MESSAGE_TYPES } from '#src/mesh/wire/bodies.ts'
 import {
   type Decoded,
   decodeFrame,
@@ -8,7 +8,7 @@ import {
   FLAGS_OFFSET,
   type FrameError,
   CRITICAL_FLAGS,
-} from '../../../src/mesh/wire/frame.ts'
+} from '#src/mesh/wire/frame.ts'
 import { ARBITRARY_DELTA, ARBITRARY_MESSAGE } from './arbitrary-messages.ts'
 import { withValidHeader } from './frame-builders.ts'
 import { readGoldenFrames } from './golden-frames.ts'

@@ -1,6 +1,6 @@
-import { crc32c } from '../../../src/mesh/wire/crc32c.ts'
-import { CHECKSUM_OFFSET, LENGTH_OFFSET } from '../../../src/mesh/wire/frame.ts'
-import { HEADER_BYTES } from '../../../src/mesh/wire/limits.ts'
+import { crc32c } from '#src/mesh/wire/crc32c.ts'
+import { CHECKSUM_OFFSET, LENGTH_OFFSET } from '#src/mesh/wire/frame.ts'
+import { HEADER_BYTES } from '#src/mesh/wire/limits.ts'
 
 /** Repairs the length and checksum, so that the decoder goes on to parse the modified body. */
 export function withValidHeader(frame: Uint8Array): Uint8Array {

@@ -1,6 +1,6 @@
-import { integerBelow, type RandomStream } from '../../../src/base/rng.ts'
-import { LENGTH_OFFSET } from '../../../src/mesh/wire/frame.ts'
-import { HEADER_BYTES, MAX_FRAME_BYTES } from '../../../src/mesh/wire/limits.ts'
+import { integerBelow, type RandomStream } from '#src/base/rng.ts'
+import { LENGTH_OFFSET } from '#src/mesh/wire/frame.ts'
+import { HEADER_BYTES, MAX_FRAME_BYTES } from '#src/mesh/wire/limits.ts'
 import { withValidHeader } from './frame-builders.ts'
 
 type Mutation = (random: RandomStream, frame: Uint8Array, other: Uint8Array) => Uint8Array

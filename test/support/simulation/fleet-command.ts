@@ -1,4 +1,4 @@
-import type { CheckedSeed } from '../../../src/lab/simulator/campaign.ts'
+import type { CheckedSeed } from '#src/lab/simulator/campaign.ts'
 import { type FleetReport, runFleet } from './fleet/fleet.ts'
 import {
   ALL_CRASH_POINTS,
@@ -9,10 +9,10 @@ import {
   summarizeFleet,
 } from './fleet/fleet-seeds.ts'
 import { SITUATIONS } from './fleet/matches/match-history.ts'
-import { short } from '../../../src/lab/simulator/report/format.ts'
-import type { Counts } from '../../../src/lab/simulator/world/trace.ts'
-import type { CheckOptions } from '../../../src/cli/sim/check-options.ts'
-import { runCheckedSeeds } from '../../../src/cli/sim/checked-seeds.ts'
+import { short } from '#src/lab/simulator/report/format.ts'
+import type { Counts } from '#src/lab/simulator/world/trace.ts'
+import type { CheckOptions } from '#src/cli/sim/check-options.ts'
+import { runCheckedSeeds } from '#src/cli/sim/checked-seeds.ts'
 
 export interface FleetOptions extends CheckOptions {
   /** The duration of fault injection for each seed, in virtual time. */

@@ -5,11 +5,11 @@ import {
   isHelpRequested,
   readCommandLine,
   UsageError,
-} from '../../../src/cli/flags.ts'
-import { CHECK_FLAGS, checkOptions } from '../../../src/cli/sim/check-options.ts'
-import { seedFlags, seedRange } from '../../../src/cli/sim/flags.ts'
-import { JSON_FLAG } from '../../../src/cli/sim/output.ts'
-import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../../src/cli/terminal.ts'
+} from '#src/cli/flags.ts'
+import { CHECK_FLAGS, checkOptions } from '#src/cli/sim/check-options.ts'
+import { seedFlags, seedRange } from '#src/cli/sim/flags.ts'
+import { JSON_FLAG } from '#src/cli/sim/output.ts'
+import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '#src/cli/terminal.ts'
 import { checkExamples, examplesTable, isAsExpected } from '../maelstrom/checkers/examples.ts'
 import { checkFleet } from './fleet-command.ts'
 import { checkLiveness } from './liveness-command.ts'

@@ -1,10 +1,10 @@
 import { PLANTED_ENGINE_BUGS } from './planted/engine-bugs.ts'
 import { findBug, findEngineBug, type Search } from './planted/find-bug.ts'
 import { PLANTED_BUGS } from './planted/backend-bugs.ts'
-import { UsageError } from '../../../src/cli/flags.ts'
-import { writeAll } from '../../../src/cli/line-sink.ts'
+import { UsageError } from '#src/cli/flags.ts'
+import { writeAll } from '#src/cli/line-sink.ts'
 import type { FleetOptions } from './fleet-command.ts'
-import { writeReport } from '../../../src/cli/sim/output.ts'
+import { writeReport } from '#src/cli/sim/output.ts'
 
 interface SearchedBug extends Search {
   readonly name: string

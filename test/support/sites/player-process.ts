@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Agent, setGlobalDispatcher } from 'undici'
-import { errorMessage } from '../../../src/base/errors.ts'
-import { connect, type GameSession } from '../../../src/client/index.ts'
+import { errorMessage } from '#src/base/errors.ts'
+import { connect, type GameSession } from '#src/client/index.ts'
 
 const SCORE_INTERVAL_MS = 250
 const VISIT_INTERVAL_MS = 1_000

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { connect } from '../../../src/client/index.ts'
+import { connect } from '#src/client/index.ts'
 import { ProcessCluster } from '../cluster.ts'
 import { eventually } from '../eventually.ts'
 import type { Env, ServerProcess } from '../server-process.ts'

@@ -1,5 +1,5 @@
 // A game in which each move and each answer says what the rules return.
-import type { RulesContext, RulesEvent, RulesOutcome } from '../../../src/backend/index.ts'
+import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/index.ts'
 
 export interface Plan {
   readonly task?: unknown

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { post } from '../../support/backend/api-fixture.ts'
-import { newMain } from '../../support/backend/composed-main.ts'
+import { post } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
 
 const FORWARDED = { 'gamemesh-forwarded': 'eu' }
 

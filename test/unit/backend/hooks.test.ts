@@ -1,13 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import {
-  type BeforeStart,
-  emitSessionEvents,
-  guardStarts,
-  type OnSessionEvent,
-} from '../../../src/backend/hooks.ts'
-import { recordingLog } from '../../support/backend/api-fixture.ts'
-import { newMain } from '../../support/backend/composed-main.ts'
+import { type BeforeStart, emitSessionEvents, guardStarts, type OnSessionEvent } from '#src/backend/hooks.ts'
+import { recordingLog } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
 
 const START = { user_id: 'ann' }
 

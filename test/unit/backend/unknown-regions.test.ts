@@ -1,18 +1,18 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { withDeadline } from '../../../src/base/runtime-port.ts'
-import { problemDocument } from '../../../src/backend/schemas/problem.ts'
+import { withDeadline } from '#src/base/runtime-port.ts'
+import { problemDocument } from '#src/backend/schemas/problem.ts'
 import {
   type RegistryRow,
   parseRegistryRows,
   toLeasedRow,
   toDrainRow,
   toLeaseRow,
-} from '../../../src/backend/regions/discovery/server-registry.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
-import { regionServer } from '../../support/region-server.ts'
-import { get, post, SESSION_ID } from '../../support/backend/api-fixture.ts'
-import { newMain } from '../../support/backend/composed-main.ts'
+} from '#src/backend/regions/discovery/server-registry.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { regionServer } from '#support/region-server.ts'
+import { get, post, SESSION_ID } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
 
 /**
  * `asia` is registered with this server, `us` has only a lease, `eu` is unavailable with one session, and `old` is

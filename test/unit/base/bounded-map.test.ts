@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { BoundedMap } from '../../../src/base/bounded-map.ts'
+import { BoundedMap } from '#src/base/bounded-map.ts'
 
 const createFullMap = () => new BoundedMap<string, number>(2).set('a', 1).set('b', 2)
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { InvariantError } from '../../../src/base/errors.ts'
-import { runGuarded, every } from '../../../src/base/runtime-port.ts'
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
-import { recordingLogger } from '../../support/recording-logger.ts'
+import { InvariantError } from '#src/base/errors.ts'
+import { runGuarded, every } from '#src/base/runtime-port.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
 
 const bug = () => {
   throw new TypeError('a bug')

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
-import { createDiscardReporter } from '../../../src/base/discards.ts'
-import { recordingLogger } from '../../support/recording-logger.ts'
+import { createDiscardReporter } from '#src/base/discards.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
 
 it('[UPG-1] counts every discard, and logs each kind at most once a minute', () => {
   const counted: string[] = []

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { InexactNumberError, parseBigIntJson, parseJson } from '../../../src/base/exact-json.ts'
-import { stringifyJson } from '../../../src/base/serialized-json.ts'
-import { jsonCodec } from '../../../src/mesh/crdt/codecs.ts'
-import { collectGarbage } from '../../support/collect-garbage.ts'
+import { InexactNumberError, parseBigIntJson, parseJson } from '#src/base/exact-json.ts'
+import { stringifyJson } from '#src/base/serialized-json.ts'
+import { jsonCodec } from '#src/mesh/crdt/codecs.ts'
+import { collectGarbage } from '#support/collect-garbage.ts'
 
 const parsers: [string, (text: string) => unknown][] = [
   ['player metadata', parseBigIntJson],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { Lifecycle } from '../../../src/base/lifecycle.ts'
-import { silentLogger } from '../../../src/base/logger-port.ts'
+import { Lifecycle } from '#src/base/lifecycle.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
 
 describe('lifecycle', () => {
   it('closes resources in reverse order of opening', async () => {

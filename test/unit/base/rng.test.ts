@@ -7,7 +7,7 @@ import {
   SeededRandom,
   seededStream,
   thresholdFor,
-} from '../../../src/base/rng.ts'
+} from '#src/base/rng.ts'
 
 const DRAWS = 10_000
 

@@ -1,8 +1,8 @@
 import { getEventListeners } from 'node:events'
 import { describe, expect, it } from '@jest/globals'
-import { sleep, within } from '../../../src/base/runtime-port.ts'
-import { DeadlineExceededError } from '../../../src/base/errors.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
+import { sleep, within } from '#src/base/runtime-port.ts'
+import { DeadlineExceededError } from '#src/base/errors.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 describe('a deadline', () => {
   it('expires on time and reports the remaining time', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { JUMP_DELAY_MS, SteadyClock } from '../../../src/base/steady-clock.ts'
+import { JUMP_DELAY_MS, SteadyClock } from '#src/base/steady-clock.ts'
 
 const START_MS = Date.UTC(2026, 0, 1)
 const HOUR_MS = 3_600_000

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { announceRegions } from '../../../src/cli/banner.ts'
+import { announceRegions } from '#src/cli/banner.ts'
 
 /** Each argument is the result of one poll, and the last one repeats. Returns the regions of each banner. */
 async function banners(...polls: string[][]): Promise<(readonly string[])[]> {

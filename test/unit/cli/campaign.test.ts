@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { type Campaign, runCampaign } from '../../../src/cli/campaign.ts'
+import { type Campaign, runCampaign } from '#src/cli/campaign.ts'
 
 interface Options {
   readonly brokenSeed?: number

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { type Command, commandHelp, closestMatch, readCommandLine } from '../../../src/cli/flags.ts'
-import { UP } from '../../../src/cli/up/up.ts'
-import { text, wholeNumber } from '../../../src/platform/config/parsers.ts'
+import { type Command, commandHelp, closestMatch, readCommandLine } from '#src/cli/flags.ts'
+import { UP } from '#src/cli/up/up.ts'
+import { text, wholeNumber } from '#src/platform/config/parsers.ts'
 
 const COMMAND = {
   name: 'send',

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
-import { commandHelp, readCommandLine } from '../../../src/cli/flags.ts'
-import { GOSSIPER } from '../../../src/cli/gossiper.ts'
-import { exposureWarning, gossiperConfig } from '../../../src/gossiper/config.ts'
+import { commandHelp, readCommandLine } from '#src/cli/flags.ts'
+import { GOSSIPER } from '#src/cli/gossiper.ts'
+import { exposureWarning, gossiperConfig } from '#src/gossiper/config.ts'
 
 const DEFAULTS = {
   id: 'node1',

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, jest } from '@jest/globals'
-import { Progress } from '../../../src/cli/progress.ts'
+import { Progress } from '#src/cli/progress.ts'
 
 const stderr = process.stderr
 const wasTerminal = Object.getOwnPropertyDescriptor(stderr, 'isTTY')

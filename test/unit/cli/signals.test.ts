@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { onStopSignals } from '../../../src/cli/signals.ts'
+import { onStopSignals } from '#src/cli/signals.ts'
 
 describe('the stop signal handler', () => {
   it('[CLI-8] counts several signals from the same Ctrl-C as one', () => {

@@ -1,11 +1,11 @@
 // The client copies the server's limits. These tests compare what it sends with the server's real schemas.
 import { describe, expect, it, jest } from '@jest/globals'
 import * as fc from 'fast-check'
-import { parseWithEscapedKeys } from '../../../src/base/exact-json.ts'
-import { connect, GamemeshError, type GameSession } from '../../../src/client/index.ts'
-import { MAX_TOKEN_LENGTH } from '../../../src/backend/auth/player-tokens.ts'
-import { MAX_MESSAGE_BYTES, parseClientMessage } from '../../../src/backend/live/protocol.ts'
-import { startRequest } from '../../../src/backend/schemas/session.ts'
+import { parseWithEscapedKeys } from '#src/base/exact-json.ts'
+import { connect, GamemeshError, type GameSession } from '#src/client/index.ts'
+import { MAX_TOKEN_LENGTH } from '#src/backend/auth/player-tokens.ts'
+import { MAX_MESSAGE_BYTES, parseClientMessage } from '#src/backend/live/protocol.ts'
+import { startRequest } from '#src/backend/schemas/session.ts'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
 
 const SERVER = 'http://game.example'

@@ -1,5 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import type { GameSession } from '../../../src/client/index.ts'
+import type { GameSession } from '#src/client/index.ts'
 import { FakeSocket } from './fake-socket.ts'
 import {
   blitz,

@@ -3,10 +3,10 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type ConnectOptions, connect, type GameSession } from '../../../src/client/index.ts'
-import { eventually } from '../../support/eventually.ts'
+import { type ConnectOptions, connect, type GameSession } from '#src/client/index.ts'
+import { eventually } from '#support/eventually.ts'
 import { type Message, StubServer } from './stub-server.ts'
-import { enableMockTimers } from '../../support/mock-timers.ts'
+import { enableMockTimers } from '#support/mock-timers.ts'
 
 let server: StubServer
 let session: GameSession | undefined

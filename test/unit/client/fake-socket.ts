@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, jest } from '@jest/globals'
-import { Servers } from '../../../src/client/servers.ts'
-import { GameSession } from '../../../src/client/session.ts'
+import { Servers } from '#src/client/servers.ts'
+import { GameSession } from '#src/client/session.ts'
 
 /** A WebSocket without a network, for tests that need virtual time or thousands of sessions. */
 export class FakeSocket extends EventTarget {

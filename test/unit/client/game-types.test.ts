@@ -9,8 +9,8 @@ import type {
   SessionEvents,
   SpectatedMatch,
   SpectatedMatchEvents,
-} from '../../../src/client/index.ts'
-import type { AnswerOf, OnTask, RulesEvent, RulesOutcome, serve, TaskOf } from '../../../src/index.ts'
+} from '#src/client/index.ts'
+import type { AnswerOf, OnTask, RulesEvent, RulesOutcome, serve, TaskOf } from '#src/index.ts'
 
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- this form compares types exactly
 type Equals<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false

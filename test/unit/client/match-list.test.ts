@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import type { MatchEntry } from '../../../src/client/index.ts'
+import type { MatchEntry } from '#src/client/index.ts'
 import {
   blitz,
   daily,

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
-import type { LogEntry } from '../../../src/client/index.ts'
+import type { LogEntry } from '#src/client/index.ts'
 import { useFakeSockets } from './fake-socket.ts'
 import { delayed, MATCH, type Reply, VirtualMatch } from './virtual-match.ts'
 

@@ -1,10 +1,10 @@
 // Orderings and delays that real servers cannot produce on demand, in virtual time.
 import { mock } from 'node:test'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import type { Match } from '../../../src/client/index.ts'
-import { Servers } from '../../../src/client/servers.ts'
-import { GameSession } from '../../../src/client/session.ts'
-import { enableMockTimers } from '../../support/mock-timers.ts'
+import type { Match } from '#src/client/index.ts'
+import { Servers } from '#src/client/servers.ts'
+import { GameSession } from '#src/client/session.ts'
+import { enableMockTimers } from '#support/mock-timers.ts'
 import { FakeSocket, useFakeSockets } from './fake-socket.ts'
 
 type Body = Record<string, unknown>

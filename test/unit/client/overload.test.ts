@@ -1,10 +1,10 @@
 // Counts the sockets and requests that the client creates while the store is slow, in virtual time.
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
-import type { Match } from '../../../src/client/index.ts'
-import { Servers } from '../../../src/client/servers.ts'
-import { GameSession } from '../../../src/client/session.ts'
-import { enableMockTimers } from '../../support/mock-timers.ts'
+import type { Match } from '#src/client/index.ts'
+import { Servers } from '#src/client/servers.ts'
+import { GameSession } from '#src/client/session.ts'
+import { enableMockTimers } from '#support/mock-timers.ts'
 import { FakeSocket, useFakeSockets } from './fake-socket.ts'
 
 type Reply = readonly [status: number, body: object, retryAfter?: string]

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
-import { parsingCost, PLAYER_REQUESTS, readingCost } from '../../../src/backend/auth/rate-limiter.ts'
-import { TokenBuckets } from '../../../src/base/token-buckets.ts'
-import { MAX_BEST_PLAYERS } from '../../../src/backend/players/player.ts'
+import { parsingCost, PLAYER_REQUESTS, readingCost } from '#src/backend/auth/rate-limiter.ts'
+import { TokenBuckets } from '#src/base/token-buckets.ts'
+import { MAX_BEST_PLAYERS } from '#src/backend/players/player.ts'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
-import { enableMockTimers } from '../../support/mock-timers.ts'
+import { enableMockTimers } from '#support/mock-timers.ts'
 
 const FRAME_MS = 4
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { mock } from 'node:test'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
-import { enableMockTimers } from '../../support/mock-timers.ts'
+import { enableMockTimers } from '#support/mock-timers.ts'
 
 useFakeSockets()
 beforeEach(() => enableMockTimers({ apis: ['setTimeout', 'setInterval'] }))

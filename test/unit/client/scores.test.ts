@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { Scores } from '../../../src/client/scores.ts'
+import { Scores } from '#src/client/scores.ts'
 
 const SERVER_MS = 1_700_000_000_000
 

@@ -1,12 +1,12 @@
 // Tests how the client detects an unresponsive server, in virtual time.
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
-import { Servers } from '../../../src/client/servers.ts'
-import { GameSession } from '../../../src/client/session.ts'
-import { VERSION } from '../../../src/client/version.ts'
+import { Servers } from '#src/client/servers.ts'
+import { GameSession } from '#src/client/session.ts'
+import { VERSION } from '#src/client/version.ts'
 import { FakeSocket, useFakeSockets } from './fake-socket.ts'
 import { MATCH } from './virtual-match.ts'
-import { enableMockTimers } from '../../support/mock-timers.ts'
+import { enableMockTimers } from '#support/mock-timers.ts'
 
 useFakeSockets()
 

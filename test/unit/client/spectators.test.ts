@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { Gamemesh } from '../../../src/client/index.ts'
-import { Servers } from '../../../src/client/servers.ts'
+import { Gamemesh } from '#src/client/index.ts'
+import { Servers } from '#src/client/servers.ts'
 import { useFakeSockets } from './fake-socket.ts'
 import { MATCH, type Reply, VirtualMatch } from './virtual-match.ts'
 

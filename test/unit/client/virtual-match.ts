@@ -1,9 +1,9 @@
 import { mock } from 'node:test'
 import { jest } from '@jest/globals'
-import type { Match } from '../../../src/client/index.ts'
-import { Servers } from '../../../src/client/servers.ts'
-import { GameSession } from '../../../src/client/session.ts'
-import { enableMockTimers } from '../../support/mock-timers.ts'
+import type { Match } from '#src/client/index.ts'
+import { Servers } from '#src/client/servers.ts'
+import { GameSession } from '#src/client/session.ts'
+import { enableMockTimers } from '#support/mock-timers.ts'
 import { FakeSocket } from './fake-socket.ts'
 
 export type Reply = readonly [status: number, body: object, retryAfter?: string]

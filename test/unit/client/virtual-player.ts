@@ -1,8 +1,8 @@
 import { mock } from 'node:test'
 import { afterEach, beforeEach, jest } from '@jest/globals'
-import { Servers } from '../../../src/client/servers.ts'
-import { GameSession } from '../../../src/client/session.ts'
-import { enableMockTimers } from '../../support/mock-timers.ts'
+import { Servers } from '#src/client/servers.ts'
+import { GameSession } from '#src/client/session.ts'
+import { enableMockTimers } from '#support/mock-timers.ts'
 import { FakeSocket, useFakeSockets } from './fake-socket.ts'
 
 export type Reply = readonly [status: number, body: object]

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { MESSAGE_TOPICS } from '../../../src/backend/regions/discovery/mesh-port.ts'
+import { MESSAGE_TOPICS } from '#src/backend/regions/discovery/mesh-port.ts'
 import { NewerCluster, UNKNOWN_FIELD } from './newer-cluster.ts'
 
 /** Enough for a batch and a few hops, but much shorter than the interval of any poll. */

@@ -1,8 +1,8 @@
-import type { MatchmakingPorts } from '../../../src/backend/wiring/matchmaking.ts'
-import { serveInMemory } from '../../support/simulation/world/sim-http.ts'
-import { bearer, JSON_HEADERS } from '../../support/backend/api-fixture.ts'
-import { matchServer, OPERATOR, playerToken } from '../../support/backend/match-fixture.ts'
-import { Client } from '../../support/backend/feeds-fixture.ts'
+import type { MatchmakingPorts } from '#src/backend/wiring/matchmaking.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
+import { bearer, JSON_HEADERS } from '#support/backend/api-fixture.ts'
+import { matchServer, OPERATOR, playerToken } from '#support/backend/match-fixture.ts'
+import { Client } from '#support/backend/feeds-fixture.ts'
 
 /** A main server whose requests run on virtual time, so that they can wait for a retry. */
 export function olderServer(ports: Partial<MatchmakingPorts>) {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../src/base/rng.ts'
-import { HybridClock, msToNanos } from '../../../src/mesh/crdt/hlc.ts'
-import { createNode } from '../../../src/mesh/sdk/create-node.ts'
-import type { GossipNode } from '../../../src/mesh/sdk/gossip-node.ts'
-import { MemoryHub } from '../../../src/mesh/transport/memory.ts'
-import { PlayerBoard } from '../../../src/gossiper/player-board.ts'
-import { type PlayerForm, lastWriterForm, siblingsForm } from '../../../src/gossiper/player-form.ts'
-import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
-import { keep } from '../../support/backend/score-samples.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { HybridClock, msToNanos } from '#src/mesh/crdt/hlc.ts'
+import { createNode } from '#src/mesh/sdk/create-node.ts'
+import type { GossipNode } from '#src/mesh/sdk/gossip-node.ts'
+import { MemoryHub } from '#src/mesh/transport/memory.ts'
+import { PlayerBoard } from '#src/gossiper/player-board.ts'
+import { type PlayerForm, lastWriterForm, siblingsForm } from '#src/gossiper/player-form.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { keep } from '#support/backend/score-samples.ts'
 
 const NOON_MS = 1_700_000_000_000
 const TOO_FAR_MS = 120_000

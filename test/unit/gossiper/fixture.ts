@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import request, { type Response } from 'supertest'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { createGossiperApp } from '../../../src/gossiper/app.ts'
-import type { GossiperAppDeps } from '../../../src/gossiper/router.ts'
-import { loadPageRenderer } from '../../../src/platform/http/web-files.ts'
-import { plainBoard } from '../../support/backend/score-samples.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
-import { noGossiperEvents } from '../../support/no-events.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { createGossiperApp } from '#src/gossiper/app.ts'
+import type { GossiperAppDeps } from '#src/gossiper/router.ts'
+import { loadPageRenderer } from '#src/platform/http/web-files.ts'
+import { plainBoard } from '#support/backend/score-samples.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { noGossiperEvents } from '#support/no-events.ts'
 
 /** A gossiper's app, its board, and a supertest client for it. */
 export function gossiperFixture(overrides: Partial<GossiperAppDeps> = {}) {

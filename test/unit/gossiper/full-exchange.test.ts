@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import { FullExchange } from '../../../src/gossiper/full-exchange.ts'
-import { type PeerResponse, PeerError, type PeerPort } from '../../../src/gossiper/peer-client.ts'
-import { noGossiperEvents } from '../../support/no-events.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
-import { NOON, keep, plainBoard } from '../../support/backend/score-samples.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { FullExchange } from '#src/gossiper/full-exchange.ts'
+import { type PeerResponse, PeerError, type PeerPort } from '#src/gossiper/peer-client.ts'
+import { noGossiperEvents } from '#support/no-events.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { NOON, keep, plainBoard } from '#support/backend/score-samples.ts'
 
 function createResponse(body: string, status = 200): PeerResponse {
   return { status, contentType: 'application/json', header: () => undefined, body: Buffer.from(body) }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { encodeFrame } from '../../../src/mesh/wire/frame.ts'
-import { HttpFrames } from '../../../src/gossiper/http-frames.ts'
-import { type PeerResponse, PeerError } from '../../../src/gossiper/peer-client.ts'
-import { noGossiperEvents } from '../../support/no-events.ts'
+import { encodeFrame } from '#src/mesh/wire/frame.ts'
+import { HttpFrames } from '#src/gossiper/http-frames.ts'
+import { type PeerResponse, PeerError } from '#src/gossiper/peer-client.ts'
+import { noGossiperEvents } from '#support/no-events.ts'
 
 const FRAME = encodeFrame({ type: 'relay-ack', seq: 1, target: 'x', reached: true, incarnation: 0 }, 1)
 const TYPE = 'application/vnd.gamemesh.frames'

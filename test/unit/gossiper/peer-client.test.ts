@@ -1,7 +1,7 @@
 import { type RequestListener, type Server, createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { MAX_GOSSIP_BYTES, PeerClient } from '../../../src/gossiper/peer-client.ts'
+import { MAX_GOSSIP_BYTES, PeerClient } from '#src/gossiper/peer-client.ts'
 
 const JSON_HEADERS = { 'content-type': 'application/json' }
 const BODY = Buffer.from('{}')

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { lastWriterForm } from '../../../src/gossiper/player-form.ts'
-import { NOON, SECOND, anyState, boardOf, keep, plainBoard } from '../../support/backend/score-samples.ts'
+import { lastWriterForm } from '#src/gossiper/player-form.ts'
+import { NOON, SECOND, anyState, boardOf, keep, plainBoard } from '#support/backend/score-samples.ts'
 
 const player = (score: number, timestamp: bigint) => `{"a":{"score":${score},"timestamp":${timestamp}}}`
 

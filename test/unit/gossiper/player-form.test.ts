@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { parseBigIntJson } from '../../../src/base/exact-json.ts'
-import { lastWriterForm, readState, siblingsForm } from '../../../src/gossiper/player-form.ts'
-import { MAX_VALUE_BYTES } from '../../../src/mesh/wire/limits.ts'
-import { anyState, boardOf, keep, NOON, plainBoard, SECOND } from '../../support/backend/score-samples.ts'
+import { parseBigIntJson } from '#src/base/exact-json.ts'
+import { lastWriterForm, readState, siblingsForm } from '#src/gossiper/player-form.ts'
+import { MAX_VALUE_BYTES } from '#src/mesh/wire/limits.ts'
+import { anyState, boardOf, keep, NOON, plainBoard, SECOND } from '#support/backend/score-samples.ts'
 
 const read = (text: string) => readState(text, lastWriterForm)
 const readOne = (player: string) => read(`{"a":${player}}`)

@@ -3,8 +3,8 @@ import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
-import { Generations } from '../../../src/mesh/sdk/generations.ts'
-import { PlayerJournal } from '../../../src/gossiper/player-journal.ts'
+import { Generations } from '#src/mesh/sdk/generations.ts'
+import { PlayerJournal } from '#src/gossiper/player-journal.ts'
 
 let folder = ''
 let restoreSystem: (() => void) | undefined

@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import type { Runtime } from '../../../src/base/runtime-port.ts'
-import type { RoundSpan } from '../../../src/mesh/sdk/round-span.ts'
-import { FullExchange } from '../../../src/gossiper/full-exchange.ts'
-import { type PeerResponse, PeerError } from '../../../src/gossiper/peer-client.ts'
-import { noGossiperEvents } from '../../support/no-events.ts'
-import { traced } from '../../../src/gossiper/context.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
-import { plainBoard } from '../../support/backend/score-samples.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { Runtime } from '#src/base/runtime-port.ts'
+import type { RoundSpan } from '#src/mesh/sdk/round-span.ts'
+import { FullExchange } from '#src/gossiper/full-exchange.ts'
+import { type PeerResponse, PeerError } from '#src/gossiper/peer-client.ts'
+import { noGossiperEvents } from '#support/no-events.ts'
+import { traced } from '#src/gossiper/context.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { plainBoard } from '#support/backend/score-samples.ts'
 
 const EMPTY: PeerResponse = {
   status: 200,

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { commandHelp, parseRawFlags } from '../../../src/cli/flags.ts'
-import { NODE, isPubliclyExposed } from '../../../src/cli/mesh/node.ts'
-import type { NetworkType } from '../../../src/mesh/transport/addresses.ts'
-import { loadNodeConfig, nodeSettings } from '../../../src/mesh-node/config.ts'
-import { findSetting } from '../../../src/platform/config/settings.ts'
+import { commandHelp, parseRawFlags } from '#src/cli/flags.ts'
+import { NODE, isPubliclyExposed } from '#src/cli/mesh/node.ts'
+import type { NetworkType } from '#src/mesh/transport/addresses.ts'
+import { loadNodeConfig, nodeSettings } from '#src/mesh-node/config.ts'
+import { findSetting } from '#src/platform/config/settings.ts'
 
 const SEED =
   '-mode=seed -name=test1 -clusterNetwork=LOCAL -nodeAddr=localhost:8081 -routes=localhost:8081'.split(' ')

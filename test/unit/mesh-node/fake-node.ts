@@ -1,5 +1,5 @@
-import type { EventView, KeyView, NodeControl } from '../../../src/mesh-node/node-control.ts'
-import { OverloadedError } from '../../../src/base/errors.ts'
+import type { EventView, KeyView, NodeControl } from '#src/mesh-node/node-control.ts'
+import { OverloadedError } from '#src/base/errors.ts'
 
 /** Records the calls that it receives. */
 export class FakeNode implements NodeControl {

@@ -1,8 +1,8 @@
 import request from 'supertest'
-import { errorOnlyLogger } from '../../../src/base/logger-port.ts'
-import { createMeshApp } from '../../../src/mesh-node/app.ts'
-import { EventStreams } from '../../../src/mesh-node/event-streams.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
+import { errorOnlyLogger } from '#src/base/logger-port.ts'
+import { createMeshApp } from '#src/mesh-node/app.ts'
+import { EventStreams } from '#src/mesh-node/event-streams.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 import { FakeNode } from './fake-node.ts'
 
 /** A supertest client for the app of a fake node, and the errors that the app logs. */

@@ -2,10 +2,10 @@ import { once } from 'node:events'
 import { type Socket, connect } from 'node:net'
 import { afterEach, describe, it } from '@jest/globals'
 import request from 'supertest'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import type { HttpServer } from '../../../src/platform/http/listen.ts'
-import { listenForMetrics, MAX_SCRAPES } from '../../../src/mesh-node/server.ts'
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { HttpServer } from '#src/platform/http/listen.ts'
+import { listenForMetrics, MAX_SCRAPES } from '#src/mesh-node/server.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
 
 const idle: Socket[] = []
 let server: HttpServer

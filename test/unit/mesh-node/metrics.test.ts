@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import type { MemberEventKind, MemberInfo, NodeEvent, NodeStats } from '../../../src/mesh/sdk/node-event.ts'
-import { MAX_PHI_PEERS, createMeshMetrics } from '../../../src/mesh-node/metrics.ts'
+import type { MemberEventKind, MemberInfo, NodeEvent, NodeStats } from '#src/mesh/sdk/node-event.ts'
+import { MAX_PHI_PEERS, createMeshMetrics } from '#src/mesh-node/metrics.ts'
 
 const STATS: NodeStats = {
   name: 'n',

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { describe, expect, it } from '@jest/globals'
-import { isOwnMachine, nodeAccess, type NodeSecurity } from '../../../src/mesh-node/node-access.ts'
-import { RequestRejectedError } from '../../../src/platform/http/problems.ts'
+import { isOwnMachine, nodeAccess, type NodeSecurity } from '#src/mesh-node/node-access.ts'
+import { RequestRejectedError } from '#src/platform/http/problems.ts'
 
 interface Caller {
   readonly ip?: string

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { MAX_BODY_BYTES, MAX_LISTED_LENGTH } from '../../../src/mesh-node/router.ts'
+import { MAX_BODY_BYTES, MAX_LISTED_LENGTH } from '#src/mesh-node/router.ts'
 import { meshFixture } from './fixture.ts'
 
 describe('/keys', () => {

@@ -2,10 +2,10 @@ import { type AddressInfo, type Server, type Socket, connect, createServer } fro
 import { once } from 'node:events'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { errorOnlyLogger } from '../../../src/base/logger-port.ts'
-import { MAX_STREAMS, MAX_UNREAD_BYTES } from '../../../src/mesh-node/event-streams.ts'
-import { MAX_CONNECTIONS, MAX_HEADER_BYTES, MeshServer } from '../../../src/mesh-node/server.ts'
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { errorOnlyLogger } from '#src/base/logger-port.ts'
+import { MAX_STREAMS, MAX_UNREAD_BYTES } from '#src/mesh-node/event-streams.ts'
+import { MAX_CONNECTIONS, MAX_HEADER_BYTES, MeshServer } from '#src/mesh-node/server.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
 import { FakeNode } from './fake-node.ts'
 
 let node: FakeNode

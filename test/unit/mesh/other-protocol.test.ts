@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { detectProtocol, sniff } from '../../../src/mesh/transport/listener.ts'
+import { detectProtocol, sniff } from '#src/mesh/transport/listener.ts'
 
 const bytes = (text: string) => Buffer.from(text, 'latin1')
 const opened: Array<() => unknown> = []

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { BlockedTime } from '../../../src/platform/blocked-time.ts'
-import { startCpuTimer } from '../../../src/platform/cpu-timer.ts'
+import { BlockedTime } from '#src/platform/blocked-time.ts'
+import { startCpuTimer } from '#src/platform/cpu-timer.ts'
 
 let blockedTime: BlockedTime
 beforeEach(() => void (blockedTime = new BlockedTime()))

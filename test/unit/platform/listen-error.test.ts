@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { describeListenError } from '../../../src/platform/listen-error.ts'
-import { serveSimulator } from '../../../src/lab/simulator/serve/serve-simulator.ts'
+import { describeListenError } from '#src/platform/listen-error.ts'
+import { serveSimulator } from '#src/lab/simulator/serve/serve-simulator.ts'
 
 const onError = () => {}
 

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { createRegistry } from '../../../src/platform/metrics-registry.ts'
+import { createRegistry } from '#src/platform/metrics-registry.ts'
 
 it('renders the metrics once for concurrent scrapes, and again for a later scrape', async () => {
   const registry = createRegistry('test_', {})

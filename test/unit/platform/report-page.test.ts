@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Part, Report } from '../../../src/base/report.ts'
-import { linearScale, logScale } from '../../../src/base/scale.ts'
-import { loadPageRenderer } from '../../../src/platform/http/web-files.ts'
+import type { Part, Report } from '#src/base/report.ts'
+import { linearScale, logScale } from '#src/base/scale.ts'
+import { loadPageRenderer } from '#src/platform/http/web-files.ts'
 
 const EVIL = `"></script><script>alert('x')</script>&`
 const AXIS = { name: EVIL, scale: linearScale(0, 1), format: () => EVIL }

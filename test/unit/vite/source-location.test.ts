@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { join } from 'node:path'
-import { findSourceLocation } from '../../../src/vite/source-location.ts'
+import { findSourceLocation } from '#src/vite/source-location.ts'
 
 const RULES = import.meta.filename
 const FILES = new Set([RULES, join(import.meta.dirname, 'node_modules/chess.js')])

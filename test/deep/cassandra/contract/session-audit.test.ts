@@ -1,6 +1,6 @@
 import { it } from '@jest/globals'
-import { emptyKeyspace } from '../../../support/cassandra/keyspaces.ts'
-import { checkSessionAudit } from '../../../support/contract/session-audit-contract.ts'
+import { emptyKeyspace } from '#support/cassandra/keyspaces.ts'
+import { checkSessionAudit } from '#support/contract/session-audit-contract.ts'
 
 it('[CON-44] the Cassandra audit distinguishes lost sessions from those deleted by erasure or retention', async () => {
   const keyspace = await emptyKeyspace()

@@ -1,6 +1,6 @@
 import { afterEach } from '@jest/globals'
-import { emptyKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
-import { sessionEventsContract } from '../../../support/contract/session-events-contract.ts'
+import { emptyKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
+import { sessionEventsContract } from '#support/contract/session-events-contract.ts'
 
 let keyspace: TestKeyspace
 

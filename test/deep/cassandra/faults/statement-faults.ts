@@ -1,6 +1,6 @@
 import cassandra from 'cassandra-driver'
-import { between, type RandomStream } from '../../../../src/base/rng.ts'
-import type { Connection } from '../../../../src/backend/storage/cassandra/connection/connect.ts'
+import { between, type RandomStream } from '#src/base/rng.ts'
+import type { Connection } from '#src/backend/storage/cassandra/connection/connect.ts'
 
 const { consistencies, responseErrorCodes } = cassandra.types
 /** Cassandra's error code for a conditional write with an unknown outcome. The driver does not define it. */

@@ -1,28 +1,24 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { seededStream } from '../../../../src/base/rng.ts'
-import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
-import {
-  type Session,
-  SESSION_POLICIES,
-  type SessionPolicy,
-} from '../../../../src/backend/sessions/session.ts'
-import { connect } from '../../../../src/backend/storage/cassandra/connection/connect.ts'
-import { DriverTables } from '../../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
-import { consistencyLevels } from '../../../../src/backend/storage/cassandra/connection/levels.ts'
-import { SessionRepository } from '../../../../src/backend/storage/cassandra/sessions/session-repository.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { seededStream } from '#src/base/rng.ts'
+import type { ListPosition } from '#src/backend/sessions/ports.ts'
+import { type Session, SESSION_POLICIES, type SessionPolicy } from '#src/backend/sessions/session.ts'
+import { connect } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { DriverTables } from '#src/backend/storage/cassandra/sessions/driver-tables.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { SessionRepository } from '#src/backend/storage/cassandra/sessions/session-repository.ts'
 import { FAULT_NAMES, StatementFaults } from './statement-faults.ts'
-import { noStoreEvents } from '../../../support/no-events.ts'
+import { noStoreEvents } from '#support/no-events.ts'
 import {
   inTime,
   runtime,
   emptyKeyspace,
   type TestKeyspace,
   TIMEOUT_MS,
-} from '../../../support/cassandra/keyspaces.ts'
-import { expectConsistentHistory } from '../../../support/cassandra/history/final-state.ts'
-import type { Entry } from '../../../support/cassandra/history/history.ts'
-import { play } from '../../../support/cassandra/history/players.ts'
+} from '#support/cassandra/keyspaces.ts'
+import { expectConsistentHistory } from '#support/cassandra/history/final-state.ts'
+import type { Entry } from '#support/cassandra/history/history.ts'
+import { play } from '#support/cassandra/history/players.ts'
 
 const USERS = 10
 const FAULT_RATE = 0.2

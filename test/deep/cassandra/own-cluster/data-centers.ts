@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { inTime, runtime, TIMEOUT_MS } from '../../../support/cassandra/keyspaces.ts'
-import { start } from '../../../support/sites/scenarios/play.ts'
-import { open, READ_ATTEMPTS, rig, SETTINGS, usedBy } from '../../../support/sites/scenarios/shared-rig.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { inTime, runtime, TIMEOUT_MS } from '#support/cassandra/keyspaces.ts'
+import { start } from '#support/sites/scenarios/play.ts'
+import { open, READ_ATTEMPTS, rig, SETTINGS, usedBy } from '#support/sites/scenarios/shared-rig.ts'
 
 const STARTS = 50
 

@@ -1,16 +1,16 @@
 // These tests share one file because they share one rig. The file of the same name in test/full adds players and more
 // faults, and `bench sites` counts the round trips.
 import { beforeAll, describe, expect, it } from '@jest/globals'
-import type { Site } from '../../../support/sites/addresses.ts'
-import { createApi } from '../../../support/sites/api.ts'
+import type { Site } from '#support/sites/addresses.ts'
+import { createApi } from '#support/sites/api.ts'
 import {
   exitSessions,
   newUserIds,
   outcome,
   startSessions,
   withRetries,
-} from '../../../support/sites/scenarios/outage.ts'
-import { rig, useRealisticDelays, useRig } from '../../../support/sites/scenarios/shared-rig.ts'
+} from '#support/sites/scenarios/outage.ts'
+import { rig, useRealisticDelays, useRig } from '#support/sites/scenarios/shared-rig.ts'
 import { dataCenterTests } from './data-centers.ts'
 
 useRig({ neverKilled: true })

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { runCampaign } from '../../../support/crash/campaign.ts'
-import { Servers, type Victim } from '../../../support/crash/servers.ts'
-import { tableHead, tableRow } from '../../../support/crash/table.ts'
-import type { CassandraCluster, ClusterNode } from '../../../support/cassandra/cluster.ts'
-import { ownCassandra } from '../../../support/cassandra/own.ts'
+import { runCampaign } from '#support/crash/campaign.ts'
+import { Servers, type Victim } from '#support/crash/servers.ts'
+import { tableHead, tableRow } from '#support/crash/table.ts'
+import type { CassandraCluster, ClusterNode } from '#support/cassandra/cluster.ts'
+import { ownCassandra } from '#support/cassandra/own.ts'
 
 const USERS_PER_ROUND = 30
 const SEED = 4

@@ -1,16 +1,16 @@
 import { expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
-import { emptyKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import type { OpenedStore } from '#src/backend/storage/opened-store.ts'
+import { emptyKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
 import {
   expectKeys,
   expectNoMatchKeys,
   hostileKeys,
   writeKeys,
   writeMatchKeys,
-} from '../../../support/any-key-property.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+} from '#support/any-key-property.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 async function withStore(keyspace: TestKeyspace, use: (store: OpenedStore) => Promise<unknown>) {
   const store = await keyspace.open()

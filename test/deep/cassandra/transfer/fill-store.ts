@@ -1,13 +1,13 @@
-import type { Deadline } from '../../../../src/base/runtime-port.ts'
-import { ASYNC_MATCH_TTL_MS, LONG_TTL_MS } from '../../../../src/backend/matches/async/async-match.ts'
-import { ENTRY_TTL_MS, type EntryTable, type MatchTable } from '../../../../src/backend/matches/ports.ts'
-import { MAX_SCORE, MIN_SCORE } from '../../../../src/backend/players/player.ts'
-import { toDrainRow } from '../../../../src/backend/regions/discovery/server-registry.ts'
-import type { StartCommand } from '../../../../src/backend/sessions/decide.ts'
-import { sessionIdForKey, type SessionSettings } from '../../../../src/backend/sessions/session.ts'
-import { KEY_COLUMNS } from '../../../../src/backend/storage/cassandra/matches/match-store.ts'
-import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
-import { msToNanos } from '../../../../src/mesh/crdt/hlc.ts'
+import type { Deadline } from '#src/base/runtime-port.ts'
+import { ASYNC_MATCH_TTL_MS, LONG_TTL_MS } from '#src/backend/matches/async/async-match.ts'
+import { ENTRY_TTL_MS, type EntryTable, type MatchTable } from '#src/backend/matches/ports.ts'
+import { MAX_SCORE, MIN_SCORE } from '#src/backend/players/player.ts'
+import { toDrainRow } from '#src/backend/regions/discovery/server-registry.ts'
+import type { StartCommand } from '#src/backend/sessions/decide.ts'
+import { sessionIdForKey, type SessionSettings } from '#src/backend/sessions/session.ts'
+import { KEY_COLUMNS } from '#src/backend/storage/cassandra/matches/match-store.ts'
+import type { OpenedStore } from '#src/backend/storage/opened-store.ts'
+import { msToNanos } from '#src/mesh/crdt/hlc.ts'
 
 export const SETTINGS: SessionSettings = { policy: 'resume', ttlMs: 3_600_000 }
 export const FILLED_AT_MS = Date.now() - 600_000

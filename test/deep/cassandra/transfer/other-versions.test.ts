@@ -3,22 +3,18 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
 import { v7 } from 'uuid'
-import { connect } from '../../../../src/backend/storage/cassandra/connection/connect.ts'
-import { consistencyLevels } from '../../../../src/backend/storage/cassandra/connection/levels.ts'
-import { CassandraStartError } from '../../../../src/backend/storage/cassandra/options.ts'
-import {
-  FORMAT,
-  SCHEMA_STEPS,
-  type SchemaStep,
-} from '../../../../src/backend/storage/cassandra/schema/schema-steps.ts'
-import { Schema } from '../../../../src/backend/storage/cassandra/schema/schema.ts'
-import type { OpenedStore } from '../../../../src/backend/storage/opened-store.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { writeExportFile } from '../../../../src/cli/transfer/export-file.ts'
-import { version } from '../../../../src/platform/version.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { samplePlayers } from '../../../support/sample-players.ts'
+import { connect } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { CassandraStartError } from '#src/backend/storage/cassandra/options.ts'
+import { FORMAT, SCHEMA_STEPS, type SchemaStep } from '#src/backend/storage/cassandra/schema/schema-steps.ts'
+import { Schema } from '#src/backend/storage/cassandra/schema/schema.ts'
+import type { OpenedStore } from '#src/backend/storage/opened-store.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { writeExportFile } from '#src/cli/transfer/export-file.ts'
+import { version } from '#src/platform/version.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { samplePlayers } from '#support/sample-players.ts'
 
 let cleanup: AsyncDisposableStack
 let keyspace: TestKeyspace

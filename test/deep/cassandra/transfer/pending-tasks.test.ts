@@ -1,17 +1,12 @@
 import { expect, it } from '@jest/globals'
-import type { TaskRequest } from '../../../../src/backend/matches/tasks/on-task.ts'
-import { FIRST_TASK_RETRY_MS } from '../../../../src/backend/matches/tasks/task.ts'
-import { SeededRandom } from '../../../../src/base/rng.ts'
-import { createKeyspace } from '../../../support/fuzz/aftermath/cassandra.ts'
-import { Client, History } from '../../../support/fuzz/aftermath/client.ts'
-import { expectAnswer, startPendingTask } from '../../../support/fuzz/aftermath/scenarios.ts'
-import { startStoredServer } from '../../../support/fuzz/aftermath/stored-server.ts'
-import {
-  createEmbedded,
-  exportFrom,
-  importInto,
-  type Store,
-} from '../../../support/fuzz/aftermath/transfer.ts'
+import type { TaskRequest } from '#src/backend/matches/tasks/on-task.ts'
+import { FIRST_TASK_RETRY_MS } from '#src/backend/matches/tasks/task.ts'
+import { SeededRandom } from '#src/base/rng.ts'
+import { createKeyspace } from '#support/fuzz/aftermath/cassandra.ts'
+import { Client, History } from '#support/fuzz/aftermath/client.ts'
+import { expectAnswer, startPendingTask } from '#support/fuzz/aftermath/scenarios.ts'
+import { startStoredServer } from '#support/fuzz/aftermath/stored-server.ts'
+import { createEmbedded, exportFrom, importInto, type Store } from '#support/fuzz/aftermath/transfer.ts'
 
 async function leaveTasksPending({ env }: Store) {
   await using server = await startStoredServer(env, Date.now(), 1)

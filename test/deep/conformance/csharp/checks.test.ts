@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
-import { compileCSharp } from '../../../support/conformance/dotnet.ts'
+import { compileCSharp } from '#support/conformance/dotnet.ts'
 
 const TIMEOUT_MS = 120_000
 const SAMPLES = 'packages/csharp/Samples~'

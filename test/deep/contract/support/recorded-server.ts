@@ -1,10 +1,10 @@
 import { expect } from '@jest/globals'
 import { tmpdir } from 'node:os'
-import { readFinalState } from '../../../support/crash/final-state.ts'
-import { checkHistory } from '../../../support/crash/checker.ts'
-import { Client } from '../../../support/crash/client.ts'
-import { type Running, runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { readFinalState } from '#support/crash/final-state.ts'
+import { checkHistory } from '#support/crash/checker.ts'
+import { Client } from '#support/crash/client.ts'
+import { type Running, runGamemesh } from '#support/e2e/gamemesh-process.ts'
+import { eventually } from '#support/eventually.ts'
 
 /** One server on a data folder, with clients that record every response. */
 export class RecordedServer {

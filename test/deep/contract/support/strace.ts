@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFile, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { eventually } from '../../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 
 /** One system call. All threads use the same clock, so calls from different threads can be ordered. */
 export interface SystemCall {

@@ -1,11 +1,11 @@
 // A real process. The exact limits are tested on virtual time, in test/unit/backend/live/player-limits.test.ts.
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
-import { callApi } from '../../../support/call-api.ts'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
-import { PLAYER_KEY } from '../../../support/server-environment.ts'
-import type { ServerProcess } from '../../../support/server-process.ts'
+import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
+import { callApi } from '#support/call-api.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { FeedClient, startSession } from '#support/e2e/live-server.ts'
+import { PLAYER_KEY } from '#support/server-environment.ts'
+import type { ServerProcess } from '#support/server-process.ts'
 
 const MAX_SOCKETS = 8
 const ACCOUNTS = Array.from({ length: 100 }, (_, index) => `account-${index}`)

@@ -1,10 +1,10 @@
 // Sessions relocate from `eu`, which has no capacity limit, to `us`, which has a small limit. The rest relocate to
 // main.
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
-import type { ServerProcess } from '../../../support/server-process.ts'
+import { InProcessCluster, ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { FeedClient, startSession } from '#support/e2e/live-server.ts'
+import type { ServerProcess } from '#support/server-process.ts'
 
 const CAPACITY = 20
 const USERS = Array.from({ length: 3 * CAPACITY }, (_, index) => `user-${index}`)

@@ -1,7 +1,7 @@
 // A real main that accepts no sessions, in front of two real regions with a capacity.
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 const CAPACITY = 20
 

@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from '@jest/globals'
-import { type RoundReport, runCampaign } from '../../../support/crash/campaign.ts'
-import { type Harm, HARMS, Servers } from '../../../support/crash/servers.ts'
-import { tableHead, tableRow } from '../../../support/crash/table.ts'
+import { type RoundReport, runCampaign } from '#support/crash/campaign.ts'
+import { type Harm, HARMS, Servers } from '#support/crash/servers.ts'
+import { tableHead, tableRow } from '#support/crash/table.ts'
 
 /** These campaigns are short. `npm run test:crash` runs more rounds and also disrupts Cassandra. */
 const USERS_PER_ROUND = 60

@@ -1,8 +1,8 @@
 // Drains a region of real servers on the embedded store. The balance is tested on virtual time, in test/unit/backend/regions.
 import { expect, it } from '@jest/globals'
-import { InProcessCluster, waitForRegions } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { sendWithRetries } from '../../../support/waiting-player.ts'
+import { InProcessCluster, waitForRegions } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { sendWithRetries } from '#support/waiting-player.ts'
 
 const SESSIONS = 100
 /** Below the default, so that a server that ignores the setting finishes too early. */

@@ -1,8 +1,8 @@
 // Main and one region as real processes. The time limits are tested on virtual time, in test/unit/backend/regions.
 import { describe, expect, it } from '@jest/globals'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { sendWithRetries } from '../../../support/waiting-player.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { sendWithRetries } from '#support/waiting-player.ts'
 
 /** Leases expire by the time since boot. This preload adds more than a lease lasts, so that the test need not wait. */
 const LATER =

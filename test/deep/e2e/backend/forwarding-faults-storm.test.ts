@@ -2,17 +2,17 @@
 // duplicated, and every response must be accurate.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { integerBelow, seededStream } from '../../../../src/base/rng.ts'
-import { CONFIG } from '../../../support/backend/composed-main.ts'
-import { callApi } from '../../../support/call-api.ts'
-import { readFinalState, retryAllCalls } from '../../../support/crash/final-state.ts'
-import { checkHistory } from '../../../support/crash/checker.ts'
-import { Client } from '../../../support/crash/client.ts'
-import { Players } from '../../../support/crash/players.ts'
-import { Servers } from '../../../support/crash/servers.ts'
+import { integerBelow, seededStream } from '#src/base/rng.ts'
+import { CONFIG } from '#support/backend/composed-main.ts'
+import { callApi } from '#support/call-api.ts'
+import { readFinalState, retryAllCalls } from '#support/crash/final-state.ts'
+import { checkHistory } from '#support/crash/checker.ts'
+import { Client } from '#support/crash/client.ts'
+import { Players } from '#support/crash/players.ts'
+import { Servers } from '#support/crash/servers.ts'
 import { FaultyRegions, readMetric } from './faulty-regions.ts'
 import { type Behavior, JSON_TYPE, rawResponse, respondWith, proxy, proxyTo } from './stub-region.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 
 const SEED = 20
 const USERS = 60

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { INITIAL_COOLDOWN_MS } from '../../../../src/backend/regions/dispatch/breakers.ts'
-import { CONFIG } from '../../../support/backend/composed-main.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { INITIAL_COOLDOWN_MS } from '#src/backend/regions/dispatch/breakers.ts'
+import { CONFIG } from '#support/backend/composed-main.ts'
+import { eventually } from '#support/eventually.ts'
 import { FaultyRegions } from './faulty-regions.ts'
 import {
   type Behavior,

@@ -1,8 +1,8 @@
 import { describe, expect } from '@jest/globals'
 import { Agent, request } from 'undici'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { readUsage } from '../../../support/e2e/process-usage.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { readUsage } from '#support/e2e/process-usage.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const SENDERS = 12
 const REQUESTS_PER_SENDER = 8

@@ -1,12 +1,6 @@
 import { describe, it } from '@jest/globals'
-import { MAX_PIPELINED } from '../../../../src/platform/http/listen.ts'
-import {
-  expectUnharmed,
-  largestAsset,
-  PROTECTED,
-  startFlood,
-  unreadFlood,
-} from '../../../support/e2e/floods.ts'
+import { MAX_PIPELINED } from '#src/platform/http/listen.ts'
+import { expectUnharmed, largestAsset, PROTECTED, startFlood, unreadFlood } from '#support/e2e/floods.ts'
 
 describe('other players can start sessions, and memory and file descriptors stay bounded', () => {
   it('[HTTP-38] while a client pipelines start requests to an open server', () =>

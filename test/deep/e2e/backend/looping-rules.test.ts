@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
-import { connect } from '../../../../src/client/index.ts'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { connect } from '#src/client/index.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 const RULES = join(import.meta.dirname, '../../../support/looping-rules.ts')
 const MOVE_INTERVAL_MS = 500

@@ -2,13 +2,13 @@
 // The server runs on virtual time. `npm run bench -- contention clock` measures the same attacks on real time.
 import { randomUUID } from 'node:crypto'
 import { describe, expect, it } from '@jest/globals'
-import { bearer, JSON_HEADERS } from '../../../support/backend/api-fixture.ts'
-import { Client } from '../../../support/backend/feeds-fixture.ts'
-import { guestToken, matchServer, playerToken } from '../../../support/backend/match-fixture.ts'
-import * as clockRules from '../../../support/clock-rules.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { testQueues } from '../../../support/memory-matches.ts'
-import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
+import { bearer, JSON_HEADERS } from '#support/backend/api-fixture.ts'
+import { Client } from '#support/backend/feeds-fixture.ts'
+import { guestToken, matchServer, playerToken } from '#support/backend/match-fixture.ts'
+import * as clockRules from '#support/clock-rules.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { testQueues } from '#support/memory-matches.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
 
 const GAMES = 50
 const MOVES_PER_GUEST = 12

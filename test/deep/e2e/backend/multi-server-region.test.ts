@@ -1,7 +1,7 @@
 // Two real servers of one region behind a real main.
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 const CAPACITY = 20
 

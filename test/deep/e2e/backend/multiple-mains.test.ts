@@ -2,11 +2,11 @@
 // must come from the mesh and the registry.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
-import { callApi } from '../../../support/call-api.ts'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import type { ServerProcess } from '../../../support/server-process.ts'
+import { callApi } from '#support/call-api.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import type { ServerProcess } from '#support/server-process.ts'
 
 const NAMES = ['main', 'main2', 'eu', 'us'] as const
 type Name = (typeof NAMES)[number]

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
-import { callApi } from '../../../support/call-api.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { callApi } from '#support/call-api.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 const PAUSE_MS = 100

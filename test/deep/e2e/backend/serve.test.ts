@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { freePorts } from '../../../support/ports.ts'
-import { type Env, ServerProcess } from '../../../support/server-process.ts'
+import { freePorts } from '#support/ports.ts'
+import { type Env, ServerProcess } from '#support/server-process.ts'
 
 const PROGRAM = `
   import { serve } from '${new URL('../../../../dist/index.js', import.meta.url).href}'

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
-import { ROOT } from '../../../support/project-files.ts'
+import { ROOT } from '#support/project-files.ts'
 
 /** Otherwise, the compilers allocate and free memory between two measurements. */
 const STEADY_HEAP_FLAGS = ['--no-flush-bytecode', '--no-opt', '--no-maglev']

@@ -2,11 +2,11 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import { callApi } from '../../../support/call-api.ts'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { itNeeding } from '../../../support/needs.ts'
-import { sendWithRetries } from '../../../support/waiting-player.ts'
+import { callApi } from '#support/call-api.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { itNeeding } from '#support/needs.ts'
+import { sendWithRetries } from '#support/waiting-player.ts'
 
 /** The lease of a stopped server has expired after this long. */
 const STOPPED_MS = 2_000

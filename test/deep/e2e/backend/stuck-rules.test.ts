@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs'
 import { expect, it } from '@jest/globals'
-import { compileRules } from '../../../../src/backend/rules-vm/vm-rules.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { compileRules } from '#src/backend/rules-vm/vm-rules.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { eventually } from '#support/eventually.ts'
+import { itNeeding } from '#support/needs.ts'
 
 /** V8 cannot interrupt this search, which takes a few seconds. */
 const code = `var gamemeshRules = {

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
-import { eventually } from '../../../support/eventually.ts'
-import { startTaskDeployment } from '../../../support/tasks/deployment.ts'
+import { eventually } from '#support/eventually.ts'
+import { startTaskDeployment } from '#support/tasks/deployment.ts'
 
 it('[TASK-4] another server answers a task whose runner is killed, and a shutdown does not wait for the hook', async () => {
   await using deployment = await startTaskDeployment([{}, {}])

@@ -4,10 +4,10 @@ import { createServer } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { afterAll, afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 import { OtlpReceiver, parentsOf } from './otlp-receiver.ts'
-import type { ServerProcess } from '../../../support/server-process.ts'
+import type { ServerProcess } from '#support/server-process.ts'
 
 const CLIENT_TRACE = 'a'.repeat(32)
 const CLIENT_SPAN = 'b'.repeat(16)

@@ -2,12 +2,12 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { execFileSync } from 'node:child_process'
 import { readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { DATA_FILE } from '../../../../src/backend/storage/embedded/data-file.ts'
-import { callCli } from '../../../support/cli.ts'
-import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
-import { startSession } from '../../../support/e2e/live-server.ts'
-import { itNeeding } from '../../../support/needs.ts'
-import { rehearseRestore } from '../../../support/restore-drill.ts'
+import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
+import { callCli } from '#support/cli.ts'
+import { InProcessCluster, ProcessCluster } from '#support/cluster.ts'
+import { startSession } from '#support/e2e/live-server.ts'
+import { itNeeding } from '#support/needs.ts'
+import { rehearseRestore } from '#support/restore-drill.ts'
 
 const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operate/backups.md'), 'utf8')
 /** The restore commands from the documentation, and the command that finishes the restore. */

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
-import { readEmbeddedRows } from '../../../support/stored-rows.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { runGamemesh } from '#support/e2e/gamemesh-process.ts'
+import { readEmbeddedRows } from '#support/stored-rows.ts'
 
 const SECRET = 'ace-of-spades'
 const RULES = `export const view = (state) => state.hand.length

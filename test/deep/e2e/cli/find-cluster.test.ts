@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { RUNNING_FILE } from '../../../../src/cli/up/running-cluster.ts'
-import { callCli } from '../../../support/cli.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { type Running, runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
+import { RUNNING_FILE } from '#src/cli/up/running-cluster.ts'
+import { callCli } from '#support/cli.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { type Running, runGamemesh } from '#support/e2e/gamemesh-process.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, expect, it } from '@jest/globals'
-import { callCli } from '../../../support/cli.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { FILLER_COUNT, startLoggedMatch } from '../../../support/logged-match.ts'
+import { callCli } from '#support/cli.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { FILLER_COUNT, startLoggedMatch } from '#support/logged-match.ts'
 
 const cluster = new InProcessCluster()
 afterAll(() => cluster.close())

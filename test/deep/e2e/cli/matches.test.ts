@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { eventually } from '../../../support/eventually.ts'
-import { startStudioCluster, type StudioCluster } from '../../../support/studio-cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { startStudioCluster, type StudioCluster } from '#support/studio-cluster.ts'
 
 let cluster: StudioCluster
 

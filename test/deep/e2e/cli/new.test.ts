@@ -4,9 +4,9 @@ import { globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { callCli } from '../../../support/cli.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { ENTRY } from '../../../support/server-process.ts'
+import { callCli } from '#support/cli.ts'
+import { eventually } from '#support/eventually.ts'
+import { ENTRY } from '#support/server-process.ts'
 
 let folder: string
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import type { ServerProcess } from '../../../support/server-process.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import type { ServerProcess } from '#support/server-process.ts'
 
 const cluster = new ProcessCluster()
 let main: ServerProcess

@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
-import { callCli } from '../../../support/cli.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
+import { runGamemesh } from '#support/e2e/gamemesh-process.ts'
+import { callCli } from '#support/cli.ts'
+import { InProcessCluster } from '#support/cluster.ts'
 
 const run = promisify(execFile)
 

@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { FeedClient, startSession } from '#support/e2e/live-server.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 

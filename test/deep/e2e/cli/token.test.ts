@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import { testRevocation } from './token-revocation.ts'
-import { callCli } from '../../../support/cli.ts'
+import { callCli } from '#support/cli.ts'
 
 const DAY_MS = 86_400_000
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-tokens-'))

@@ -11,12 +11,12 @@ import {
   pidOf,
   runGamemesh,
   serverPids,
-} from '../../../support/e2e/gamemesh-process.ts'
-import { callCli } from '../../../support/cli.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { snapshotFolder } from '../../../support/folder-snapshot.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { itNeeding } from '../../../support/needs.ts'
+} from '#support/e2e/gamemesh-process.ts'
+import { callCli } from '#support/cli.ts'
+import { eventually } from '#support/eventually.ts'
+import { snapshotFolder } from '#support/folder-snapshot.ts'
+import { freePorts } from '#support/ports.ts'
+import { itNeeding } from '#support/needs.ts'
 
 let folder: string
 let port: number

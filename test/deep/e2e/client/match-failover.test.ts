@@ -1,10 +1,10 @@
 // Matches lose their game servers while the fleet is full, with real servers and the real client.
 import { expect, it } from '@jest/globals'
-import type { AllocationRequest } from '../../../../src/backend/matches/ports.ts'
-import { connect } from '../../../../src/client/index.ts'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { startStudioServer, WEBHOOK_ENV } from '../../../support/studio-server.ts'
+import type { AllocationRequest } from '#src/backend/matches/ports.ts'
+import { connect } from '#src/client/index.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { startStudioServer, WEBHOOK_ENV } from '#support/studio-server.ts'
 
 const MATCHES = 5
 const REGIONS = 2

@@ -1,16 +1,16 @@
 // A player in us, who is 80 ms from eu and 220 ms from asia. Real servers, with the default placement policy.
 import { afterEach, expect, it } from '@jest/globals'
-import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
-import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedded/embedded-session-store.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { connect, type Gamemesh, type GameSession } from '../../../../src/client/index.ts'
-import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
-import { waitForRegions } from '../../../support/cluster.ts'
-import { Cluster, NO_PROCESSES } from '../../../support/conformance/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { noStoreEvents } from '../../../support/no-events.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { FaultyProxy } from '../../../support/e2e/faulty-proxy.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
+import { openEmbeddedSessionStore } from '#src/backend/storage/embedded/embedded-session-store.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { connect, type Gamemesh, type GameSession } from '#src/client/index.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { waitForRegions } from '#support/cluster.ts'
+import { Cluster, NO_PROCESSES } from '#support/conformance/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { noStoreEvents } from '#support/no-events.ts'
+import { freePorts } from '#support/ports.ts'
+import { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
 
 const ROUND_TRIPS_MS = { main: 80, us: 0, eu: 80, asia: 220 }
 const US_CAPACITY = 3

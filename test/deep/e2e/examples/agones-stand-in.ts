@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import express from 'express'
 import { z } from 'zod'
-import { ROOT } from '../../../support/project-files.ts'
+import { ROOT } from '#support/project-files.ts'
 
 const SERVER_CERT = join(ROOT, 'test/deep/cassandra/tls/cert.pem')
 const SERVER_KEY = join(ROOT, 'test/deep/cassandra/tls/key.pem')

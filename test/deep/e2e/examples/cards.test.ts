@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import type { LogEntry, State, view } from '../../../../examples/cards/rules.js'
-import { userId as userIdSchema } from '../../../../src/backend/schemas/session.ts'
-import { integerBelow, seededStream } from '../../../../src/base/rng.ts'
-import { startMatch, type TestMatch } from '../../../../src/testing/index.ts'
+import { userId as userIdSchema } from '#src/backend/schemas/session.ts'
+import { integerBelow, seededStream } from '#src/base/rng.ts'
+import { startMatch, type TestMatch } from '#src/testing/index.ts'
 
 type Game = TestMatch<State, unknown, ReturnType<typeof view>, LogEntry>
 

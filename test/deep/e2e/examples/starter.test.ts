@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
-import { userId } from '../../../../src/backend/schemas/session.ts'
-import { startMatch } from '../../../../src/testing/index.ts'
+import { userId } from '#src/backend/schemas/session.ts'
+import { startMatch } from '#src/testing/index.ts'
 
 type State = { seats: string[]; board: (number | null)[][] }
 

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { GossiperNodes, agreed, isServing, metric, update } from '../../../support/e2e/gossiper-nodes.ts'
+import { encodeFrame } from '#src/mesh/wire/frame.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { GossiperNodes, agreed, isServing, metric, update } from '#support/e2e/gossiper-nodes.ts'
 
 const FAST = ['--gossip-interval=100ms']
 

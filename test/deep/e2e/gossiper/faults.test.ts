@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
 import {
   GossiperNodes,
   agreed,
@@ -9,7 +9,7 @@ import {
   metric,
   stateOf,
   update,
-} from '../../../support/e2e/gossiper-nodes.ts'
+} from '#support/e2e/gossiper-nodes.ts'
 import { PartitionProxy } from '../mesh-node/partition-proxy.ts'
 
 const FAST = '--gossip-interval=100ms'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
 import {
   GossiperNodes,
   agreed,
@@ -10,7 +10,7 @@ import {
   stateOf,
   textAt,
   update,
-} from '../../../support/e2e/gossiper-nodes.ts'
+} from '#support/e2e/gossiper-nodes.ts'
 
 let nodes: GossiperNodes
 beforeEach(() => {

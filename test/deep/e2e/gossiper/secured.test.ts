@@ -6,9 +6,9 @@ import { connect } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { GossiperNodes, clusterOf } from '../../../support/e2e/gossiper-nodes.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
+import { GossiperNodes, clusterOf } from '#support/e2e/gossiper-nodes.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
 
 const CERTIFICATES = fileURLToPath(new URL('../../../support/certificates/', import.meta.url))
 const at = (name: string) => `${CERTIFICATES}${name}.pem`

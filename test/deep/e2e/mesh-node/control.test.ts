@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
+import { runGamemesh } from '#support/e2e/gamemesh-process.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { type MeshNode, MeshNodes } from '#support/e2e/mesh-nodes.ts'
 
 const mesh = new MeshNodes()
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { type MeshNode, MeshNodes } from '#support/e2e/mesh-nodes.ts'
 
 const mesh = new MeshNodes(['--preset=local'])
 let seed: MeshNode

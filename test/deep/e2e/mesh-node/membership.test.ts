@@ -1,8 +1,8 @@
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { type MeshNode, MeshNodes } from '#support/e2e/mesh-nodes.ts'
 
 const mesh = new MeshNodes()
 let seed: MeshNode

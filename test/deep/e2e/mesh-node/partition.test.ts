@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, it } from '@jest/globals'
-import { freePorts } from '../../../support/ports.ts'
-import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
+import { freePorts } from '#support/ports.ts'
+import { type MeshNode, MeshNodes } from '#support/e2e/mesh-nodes.ts'
 import { PartitionProxy } from './partition-proxy.ts'
 
 const NODES = 4

@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { callCli } from '../../../support/cli.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { type MeshNode, MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
+import { callCli } from '#support/cli.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { type MeshNode, MeshNodes } from '#support/e2e/mesh-nodes.ts'
 
 const CERTIFICATES = fileURLToPath(new URL('../../../support/certificates/', import.meta.url))
 const mesh = new MeshNodes()

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { eventually } from '../../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 
 const ROOT = new URL('../../../../', import.meta.url)
 const USE_SOURCES = new URL('use-sources.ts', import.meta.url).href

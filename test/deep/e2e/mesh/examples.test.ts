@@ -2,7 +2,7 @@ import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { type Socket, connect } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { ExampleProcess } from './example-process.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const running: ExampleProcess[] = []
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
-import { freshFolder, gamemeshSim } from '../../../support/e2e/sim-commands.ts'
+import { freshFolder, gamemeshSim } from '#support/e2e/sim-commands.ts'
 
 const KILL = [
   'cluster',

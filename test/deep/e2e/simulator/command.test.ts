@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { describe, expect, it } from '@jest/globals'
-import { gamemeshSim } from '../../../support/e2e/sim-commands.ts'
+import { gamemeshSim } from '#support/e2e/sim-commands.ts'
 
 describe('gamemesh sim mesh', () => {
   it('[SIMR-5] checks a range of seeds with any number of jobs', async () => {

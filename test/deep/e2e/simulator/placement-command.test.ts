@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
-import { freshFolder, gamemeshSim } from '../../../support/e2e/sim-commands.ts'
+import { freshFolder, gamemeshSim } from '#support/e2e/sim-commands.ts'
 
 const EXAMPLE = 'examples/placement-day.json'
 

@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
-import { startMatch } from '../../../../src/testing/index.ts'
-import { ROOT } from '../../../support/project-files.ts'
-import { callCli } from '../../../support/cli.ts'
-import { followGuide } from '../../../support/guide-project.ts'
+import { startMatch } from '#src/testing/index.ts'
+import { ROOT } from '#support/project-files.ts'
+import { callCli } from '#support/cli.ts'
+import { followGuide } from '#support/guide-project.ts'
 
 const HOUR_MS = 3_600_000
 

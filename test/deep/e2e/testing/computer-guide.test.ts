@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
-import { startMatch } from '../../../../src/testing/index.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { followGuide } from '../../../support/guide-project.ts'
+import { startMatch } from '#src/testing/index.ts'
+import { eventually } from '#support/eventually.ts'
+import { followGuide } from '#support/guide-project.ts'
 import { playAlone, useProjects } from './project.ts'
 
 const ROOT = join(import.meta.dirname, '../../../..')

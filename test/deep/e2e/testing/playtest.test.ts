@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, it, jest } from '@jest/globals'
-import { Progress } from '../../../../src/cli/progress.ts'
-import { startMatch } from '../../../../src/testing/index.ts'
-import { callCli } from '../../../support/cli.ts'
+import { Progress } from '#src/cli/progress.ts'
+import { startMatch } from '#src/testing/index.ts'
+import { callCli } from '#support/cli.ts'
 import { useProjects } from './project.ts'
 
 const CARDS = join(import.meta.dirname, '../../../../examples/cards/rules.js')

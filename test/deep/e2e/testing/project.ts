@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll } from '@jest/globals'
-import { connect, loginAsGuest } from '../../../../src/client/index.ts'
-import { ProcessCluster, type Settings } from '../../../support/cluster.ts'
+import { connect, loginAsGuest } from '#src/client/index.ts'
+import { ProcessCluster, type Settings } from '#support/cluster.ts'
 
 /** Returns a function that writes a rules module and its queue to a temporary folder, and returns the module's path. */
 export function useProjects(): (source: string, queue?: object) => string {

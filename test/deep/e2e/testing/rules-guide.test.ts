@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process'
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
-import { readProjectFile } from '../../../support/project-files.ts'
-import { callCli } from '../../../support/cli.ts'
-import { followGuide } from '../../../support/guide-project.ts'
+import { readProjectFile } from '#support/project-files.ts'
+import { callCli } from '#support/cli.ts'
+import { followGuide } from '#support/guide-project.ts'
 
 const project = followGuide('docs/build/rules.md')
 const { folder } = project

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from '@jest/globals'
-import type { RulesEvent, RulesPlayer } from '../../../../src/backend/index.ts'
-import { type MatchOptions, RulesBugError, startMatch } from '../../../../src/testing/index.ts'
-import { loadTestRules, type TestRules } from '../../../../src/testing/load-rules.ts'
-import { TestMatch } from '../../../../src/testing/test-match.ts'
+import type { RulesEvent, RulesPlayer } from '#src/backend/index.ts'
+import { type MatchOptions, RulesBugError, startMatch } from '#src/testing/index.ts'
+import { loadTestRules, type TestRules } from '#src/testing/load-rules.ts'
+import { TestMatch } from '#src/testing/test-match.ts'
 import { useProjects } from './project.ts'
 
 type Log = (RulesEvent & { nowMs: number; roll: number; players: RulesPlayer[] })[]

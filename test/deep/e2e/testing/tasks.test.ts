@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, it } from '@jest/globals'
-import { RulesBugError, startMatch } from '../../../../src/testing/index.ts'
-import { callCli } from '../../../support/cli.ts'
+import { RulesBugError, startMatch } from '#src/testing/index.ts'
+import { callCli } from '#support/cli.ts'
 import { useProjects } from './project.ts'
 
 const GAMEMESH = join(import.meta.dirname, '../../../../bin/gamemesh.js')

@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
-import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
-import { SimProcess } from '../../../support/simulation/world/sim-process.ts'
-import { SimSocket } from '../../../support/simulation/world/sim-socket.ts'
-import { HEALTHY_DATABASE } from '../../../support/simulation/fleet/database/faults.ts'
-import { ALL_REPLICAS } from '../../../support/simulation/fleet/database/sites.ts'
-import { randomPlan } from '../../../support/simulation/fleet/fleet-plan.ts'
-import { FleetServer, NO_STUDIO } from '../../../support/simulation/fleet/fleet-server.ts'
-import { FleetWorld } from '../../../support/simulation/fleet/fleet-world.ts'
+import { GOOD_LINKS } from '#src/lab/simulator/world/links.ts'
+import { SimProcess } from '#support/simulation/world/sim-process.ts'
+import { SimSocket } from '#support/simulation/world/sim-socket.ts'
+import { HEALTHY_DATABASE } from '#support/simulation/fleet/database/faults.ts'
+import { ALL_REPLICAS } from '#support/simulation/fleet/database/sites.ts'
+import { randomPlan } from '#support/simulation/fleet/fleet-plan.ts'
+import { FleetServer, NO_STUDIO } from '#support/simulation/fleet/fleet-server.ts'
+import { FleetWorld } from '#support/simulation/fleet/fleet-world.ts'
 
 const TTL_MS = 30_000
 const REGIONS = ['eu', 'us']

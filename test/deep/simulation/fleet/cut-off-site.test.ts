@@ -1,10 +1,10 @@
 import { expect, it } from '@jest/globals'
-import { randomPlan } from '../../../support/simulation/fleet/fleet-plan.ts'
-import { createServers, NO_STUDIO } from '../../../support/simulation/fleet/fleet-server.ts'
-import { FleetWorld } from '../../../support/simulation/fleet/fleet-world.ts'
-import { turnsPlan } from '../../../support/simulation/fleet/turns/turn-fleet.ts'
-import { TurnPlayer } from '../../../support/simulation/fleet/turns/turn-player.ts'
-import { testQueues } from '../../../support/memory-matches.ts'
+import { randomPlan } from '#support/simulation/fleet/fleet-plan.ts'
+import { createServers, NO_STUDIO } from '#support/simulation/fleet/fleet-server.ts'
+import { FleetWorld } from '#support/simulation/fleet/fleet-world.ts'
+import { turnsPlan } from '#support/simulation/fleet/turns/turn-fleet.ts'
+import { TurnPlayer } from '#support/simulation/fleet/turns/turn-player.ts'
+import { testQueues } from '#support/memory-matches.ts'
 
 it.each([
   { loss: 'the store', losesMesh: false },

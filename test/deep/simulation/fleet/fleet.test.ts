@@ -1,13 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { runFleet } from '../../../support/simulation/fleet/fleet.ts'
-import { randomPlan, type FleetPlan } from '../../../support/simulation/fleet/fleet-plan.ts'
-import {
-  checkFleetSeed,
-  checkSeedsUntil,
-  summarizeFleet,
-} from '../../../support/simulation/fleet/fleet-seeds.ts'
-import { HEALTHY_DATABASE } from '../../../support/simulation/fleet/database/faults.ts'
-import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
+import { runFleet } from '#support/simulation/fleet/fleet.ts'
+import { randomPlan, type FleetPlan } from '#support/simulation/fleet/fleet-plan.ts'
+import { checkFleetSeed, checkSeedsUntil, summarizeFleet } from '#support/simulation/fleet/fleet-seeds.ts'
+import { HEALTHY_DATABASE } from '#support/simulation/fleet/database/faults.ts'
+import { GOOD_LINKS } from '#src/lab/simulator/world/links.ts'
 
 const SECONDS = 20
 /** The last three test lobbies, one in each mode. */

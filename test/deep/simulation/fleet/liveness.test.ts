@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
-import { checkFleetSeed } from '../../../support/simulation/fleet/fleet-seeds.ts'
-import { livenessPlan } from '../../../support/simulation/fleet/liveness/liveness-plan.ts'
-import type { PlannedFault } from '../../../support/simulation/fleet/liveness/planned-server.ts'
+import { checkFleetSeed } from '#support/simulation/fleet/fleet-seeds.ts'
+import { livenessPlan } from '#support/simulation/fleet/liveness/liveness-plan.ts'
+import type { PlannedFault } from '#support/simulation/fleet/liveness/planned-server.ts'
 
 const HOUR_MS = 3_600_000
 const LATER = { onset: 'while running', atMs: 15_000 } as const

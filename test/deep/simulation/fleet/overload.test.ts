@@ -1,12 +1,12 @@
 import { expect, it } from '@jest/globals'
-import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
-import { HEALTHY_DATABASE } from '../../../support/simulation/fleet/database/faults.ts'
-import { lapsedRegions } from '../../../support/simulation/fleet/database/sim-registry.ts'
-import { FleetClient } from '../../../support/simulation/fleet/fleet-client.ts'
-import { randomPlan } from '../../../support/simulation/fleet/fleet-plan.ts'
-import { createServers } from '../../../support/simulation/fleet/fleet-server.ts'
-import { FleetWorld } from '../../../support/simulation/fleet/fleet-world.ts'
-import type { Operation } from '../../../support/simulation/fleet/history/history.ts'
+import { GOOD_LINKS } from '#src/lab/simulator/world/links.ts'
+import { HEALTHY_DATABASE } from '#support/simulation/fleet/database/faults.ts'
+import { lapsedRegions } from '#support/simulation/fleet/database/sim-registry.ts'
+import { FleetClient } from '#support/simulation/fleet/fleet-client.ts'
+import { randomPlan } from '#support/simulation/fleet/fleet-plan.ts'
+import { createServers } from '#support/simulation/fleet/fleet-server.ts'
+import { FleetWorld } from '#support/simulation/fleet/fleet-world.ts'
+import type { Operation } from '#support/simulation/fleet/history/history.ts'
 
 const STATEMENTS_PER_SECOND = 100
 /** A lookup takes two statements. */

@@ -1,8 +1,8 @@
 import { expect, it } from '@jest/globals'
-import { TOTAL_OUTAGES } from '../../../support/simulation/fleet/fleet-plan.ts'
-import { checkFleetSeed } from '../../../support/simulation/fleet/fleet-seeds.ts'
-import { turnsPlan } from '../../../support/simulation/fleet/turns/turn-fleet.ts'
-import { checkDeadlineSeeds, checkPresenceSeeds } from '../../../support/simulation/fleet/turns/turn-seeds.ts'
+import { TOTAL_OUTAGES } from '#support/simulation/fleet/fleet-plan.ts'
+import { checkFleetSeed } from '#support/simulation/fleet/fleet-seeds.ts'
+import { turnsPlan } from '#support/simulation/fleet/turns/turn-fleet.ts'
+import { checkDeadlineSeeds, checkPresenceSeeds } from '#support/simulation/fleet/turns/turn-seeds.ts'
 
 it('[MATCH-206] timed matches lose no turn to any kind of total outage', async () => {
   const plan = turnsPlan(...TOTAL_OUTAGES)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { PLANTED_BUGS } from '../../../support/simulation/planted/backend-bugs.ts'
-import { PLANTED_ENGINE_BUGS } from '../../../support/simulation/planted/engine-bugs.ts'
-import { findBug, findEngineBug } from '../../../support/simulation/planted/find-bug.ts'
+import { PLANTED_BUGS } from '#support/simulation/planted/backend-bugs.ts'
+import { PLANTED_ENGINE_BUGS } from '#support/simulation/planted/engine-bugs.ts'
+import { findBug, findEngineBug } from '#support/simulation/planted/find-bug.ts'
 
 const SECONDS = 20
 /** Nearly every seed exposes these bugs, and the search stops at the first one that does. */

@@ -1,11 +1,11 @@
 import { jest } from '@jest/globals'
-import type { Rules } from '../../../../src/backend/index.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { memoryMatchStore, testQueues } from '../../../support/memory-matches.ts'
-import { bearer, JSON_HEADERS } from '../../../support/backend/api-fixture.ts'
-import { guestToken, matchServer, OPERATOR } from '../../../support/backend/match-fixture.ts'
+import type { Rules } from '#src/backend/index.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { memoryMatchStore, testQueues } from '#support/memory-matches.ts'
+import { bearer, JSON_HEADERS } from '#support/backend/api-fixture.ts'
+import { guestToken, matchServer, OPERATOR } from '#support/backend/match-fixture.ts'
 
 interface State {
   readonly last: unknown

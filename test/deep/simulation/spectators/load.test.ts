@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { describe, expect, it } from '@jest/globals'
-import { MAX_SPECTATED_MATCHES } from '../../../../src/backend/matches/spectators/spectator-cache.ts'
-import { guestToken } from '../../../support/backend/match-fixture.ts'
+import { MAX_SPECTATED_MATCHES } from '#src/backend/matches/spectators/spectator-cache.ts'
+import { guestToken } from '#support/backend/match-fixture.ts'
 import { never, spectatedMatch, unavailable } from './fixture.ts'
 
 type Fixture = Awaited<ReturnType<typeof spectatedMatch>>

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { guestToken, matchServer, OPERATOR } from '../../../support/backend/match-fixture.ts'
-import { createCluster, player } from '../../../support/backend/match-cluster.ts'
+import { guestToken, matchServer, OPERATOR } from '#support/backend/match-fixture.ts'
+import { createCluster, player } from '#support/backend/match-cluster.ts'
 import { spectatedLobby, spectatedMatch } from './fixture.ts'
 
 describe('a player who knows only the match ID', () => {

@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { pathToFileURL } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { eventually } from '../../../support/eventually.ts'
-import { ROOT } from '../../../support/project-files.ts'
+import { eventually } from '#support/eventually.ts'
+import { ROOT } from '#support/project-files.ts'
 
 interface Config {
   readonly projects: readonly { readonly displayName: string }[]

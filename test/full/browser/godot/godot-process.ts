@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { eventually } from '../../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 
 /** What driver.gd reports. */
 interface Scene {

@@ -1,12 +1,12 @@
 // Runs the starter's game on one server or on three. The starter keeps no log, so this copy adds one.
 import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
-import { requireTwoPlayers, shell } from '../../../support/browser/generated-game.ts'
-import { ROOT } from '../../../support/project-files.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { ServerProcess } from '../../../support/server-process.ts'
+import { runGamemesh } from '#support/e2e/gamemesh-process.ts'
+import { requireTwoPlayers, shell } from '#support/browser/generated-game.ts'
+import { ROOT } from '#support/project-files.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { ServerProcess } from '#support/server-process.ts'
 
 const REGIONS = ['eu', 'us']
 const PLAYER_KEY = 'the-key-that-signs-the-guest-tokens'

@@ -1,10 +1,10 @@
 import { expect, it, jest } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { recordingLogger } from '../../../support/recording-logger.ts'
-import { start } from '../../../support/sites/scenarios/play.ts'
-import { open, rig } from '../../../support/sites/scenarios/shared-rig.ts'
+import type { SessionStore } from '#src/backend/sessions/ports.ts'
+import { eventually } from '#support/eventually.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
+import { start } from '#support/sites/scenarios/play.ts'
+import { open, rig } from '#support/sites/scenarios/shared-rig.ts'
 
 const { quorum, localQuorum } = cassandra.types.consistencies
 

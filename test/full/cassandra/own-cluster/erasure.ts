@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals'
-import { MAX_DELETED_PER_BATCH } from '../../../../src/backend/storage/cassandra/deletion/session-deleter.ts'
-import { uniformRoundTrips } from '../../../support/sites/network.ts'
-import { inTime, runtime } from '../../../support/cassandra/keyspaces.ts'
-import { exit, find, mapConcurrently, start } from '../../../support/sites/scenarios/play.ts'
-import { open, rig } from '../../../support/sites/scenarios/shared-rig.ts'
+import { MAX_DELETED_PER_BATCH } from '#src/backend/storage/cassandra/deletion/session-deleter.ts'
+import { uniformRoundTrips } from '#support/sites/network.ts'
+import { inTime, runtime } from '#support/cassandra/keyspaces.ts'
+import { exit, find, mapConcurrently, start } from '#support/sites/scenarios/play.ts'
+import { open, rig } from '#support/sites/scenarios/shared-rig.ts'
 
 const ERASURE_DEADLINE_MS = 30_000
 

@@ -1,12 +1,12 @@
 import { expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { Evacuation } from '../../../../src/backend/regions/failover/evacuation.ts'
-import type { ServerLease } from '../../../../src/backend/regions/discovery/server-registry.ts'
-import type { ListPosition, SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import { inTime, TIMEOUT_MS, runtime } from '../../../support/cassandra/keyspaces.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { exit, find, mapConcurrently, start } from '../../../support/sites/scenarios/play.ts'
-import { open, rig, usedBy } from '../../../support/sites/scenarios/shared-rig.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { Evacuation } from '#src/backend/regions/failover/evacuation.ts'
+import type { ServerLease } from '#src/backend/regions/discovery/server-registry.ts'
+import type { ListPosition, SessionStore } from '#src/backend/sessions/ports.ts'
+import { inTime, TIMEOUT_MS, runtime } from '#support/cassandra/keyspaces.ts'
+import { eventually } from '#support/eventually.ts'
+import { exit, find, mapConcurrently, start } from '#support/sites/scenarios/play.ts'
+import { open, rig, usedBy } from '#support/sites/scenarios/shared-rig.ts'
 
 const SESSIONS = 150
 const EXITS = 20

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { createApi } from '../../../support/sites/api.ts'
-import { Players } from '../../../support/sites/players.ts'
-import { mapConcurrently } from '../../../support/sites/scenarios/play.ts'
-import { rig, SETTINGS, setSessionTtl } from '../../../support/sites/scenarios/shared-rig.ts'
+import { createApi } from '#support/sites/api.ts'
+import { Players } from '#support/sites/players.ts'
+import { mapConcurrently } from '#support/sites/scenarios/play.ts'
+import { rig, SETTINGS, setSessionTtl } from '#support/sites/scenarios/shared-rig.ts'
 
 const PLAYERS = 400
 const TTL_MS = 12_000

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
-import { ownCassandra } from '../../../support/cassandra/own.ts'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { ownCassandra } from '#support/cassandra/own.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 it('[CAS-43] a server waits while Cassandra accepts connections but has no quorum', async () => {
   await using cleanup = new AsyncDisposableStack()

@@ -1,16 +1,13 @@
 import { expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { connect } from '../../../../src/backend/storage/cassandra/connection/connect.ts'
-import { consistencyLevels } from '../../../../src/backend/storage/cassandra/connection/levels.ts'
-import { Schema } from '../../../../src/backend/storage/cassandra/schema/schema.ts'
-import {
-  SCHEMA_STEPS,
-  type SchemaStep,
-} from '../../../../src/backend/storage/cassandra/schema/schema-steps.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { recordingLogger } from '../../../support/recording-logger.ts'
-import { runtime } from '../../../support/cassandra/keyspaces.ts'
-import { admin, defaultOptions, rig } from '../../../support/sites/scenarios/shared-rig.ts'
+import { connect } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { Schema } from '#src/backend/storage/cassandra/schema/schema.ts'
+import { SCHEMA_STEPS, type SchemaStep } from '#src/backend/storage/cassandra/schema/schema-steps.ts'
+import { eventually } from '#support/eventually.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
+import { runtime } from '#support/cassandra/keyspaces.ts'
+import { admin, defaultOptions, rig } from '#support/sites/scenarios/shared-rig.ts'
 
 const NEXT_STEP: SchemaStep = {
   step: SCHEMA_STEPS.length + 1,

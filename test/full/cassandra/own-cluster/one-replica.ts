@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { connect, type GameSession, type Match } from '../../../../src/client/index.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { DUEL_QUEUES, SECRET_RULES, writeQueueFile } from '../../../support/queues.ts'
-import type { View } from '../../../support/secret-rules.ts'
-import { type Site, SITES } from '../../../support/sites/addresses.ts'
-import { createApi } from '../../../support/sites/api.ts'
-import { outcome, startSessions, withRetries } from '../../../support/sites/scenarios/outage.ts'
-import { rig } from '../../../support/sites/scenarios/shared-rig.ts'
+import { connect, type GameSession, type Match } from '#src/client/index.ts'
+import { eventually } from '#support/eventually.ts'
+import { DUEL_QUEUES, SECRET_RULES, writeQueueFile } from '#support/queues.ts'
+import type { View } from '#support/secret-rules.ts'
+import { type Site, SITES } from '#support/sites/addresses.ts'
+import { createApi } from '#support/sites/api.ts'
+import { outcome, startSessions, withRetries } from '#support/sites/scenarios/outage.ts'
+import { rig } from '#support/sites/scenarios/shared-rig.ts'
 
 const QUEUES = { duel: { ...DUEL_QUEUES.duel, rules: SECRET_RULES } }
 const ROUNDS = 3

@@ -1,12 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { writeQueueFile } from '../../../support/queues.ts'
-import { WEBHOOK_ENV } from '../../../support/studio-server.ts'
-import { type Outage, recoveryMs, runOutage, type Scenario } from '../../../support/sites/scenarios/outage.ts'
-import { rig } from '../../../support/sites/scenarios/shared-rig.ts'
-import {
-  type ResultReceiver,
-  startResultReceiver,
-} from '../../../support/sites/scenarios/undelivered-results.ts'
+import { writeQueueFile } from '#support/queues.ts'
+import { WEBHOOK_ENV } from '#support/studio-server.ts'
+import { type Outage, recoveryMs, runOutage, type Scenario } from '#support/sites/scenarios/outage.ts'
+import { rig } from '#support/sites/scenarios/shared-rig.ts'
+import { type ResultReceiver, startResultReceiver } from '#support/sites/scenarios/undelivered-results.ts'
 
 /** `bench load --scenario site-loss` checks how soon the players recover. */
 export function siteLossTests(scenariosByTitle: Readonly<Record<string, Scenario>>): void {

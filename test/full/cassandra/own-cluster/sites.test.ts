@@ -1,6 +1,6 @@
 // These tests share one file because they share one rig.
 import { describe } from '@jest/globals'
-import { useRealisticDelays, useRig } from '../../../support/sites/scenarios/shared-rig.ts'
+import { useRealisticDelays, useRig } from '#support/sites/scenarios/shared-rig.ts'
 import { siteLossTests } from './site-loss.ts'
 import { commitLevelTests } from './commit-level.ts'
 import { erasureTests } from './erasure.ts'

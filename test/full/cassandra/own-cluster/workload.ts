@@ -1,10 +1,10 @@
 import { expect } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
-import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import { runtime } from '../../../support/cassandra/keyspaces.ts'
-import { expectConsistentHistory } from '../../../support/cassandra/history/final-state.ts'
-import type { Entry } from '../../../support/cassandra/history/history.ts'
-import { play } from '../../../support/cassandra/history/players.ts'
+import { seededStream } from '#src/base/rng.ts'
+import type { SessionStore } from '#src/backend/sessions/ports.ts'
+import { runtime } from '#support/cassandra/keyspaces.ts'
+import { expectConsistentHistory } from '#support/cassandra/history/final-state.ts'
+import type { Entry } from '#support/cassandra/history/history.ts'
+import { play } from '#support/cassandra/history/players.ts'
 
 const USERS = 8
 /** The deadlines that a server would give a request that is waiting for an unresponsive node. */

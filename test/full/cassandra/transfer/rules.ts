@@ -1,7 +1,7 @@
 // The timed game of the benchmarks, which ends here after a few turns.
-import { reduce as reduceTurn } from '../../../support/load/timed-rules.ts'
+import { reduce as reduceTurn } from '#support/load/timed-rules.ts'
 
-export { view } from '../../../support/load/timed-rules.ts'
+export { view } from '#support/load/timed-rules.ts'
 
 export const TURNS = 6
 

@@ -2,8 +2,8 @@ import { cpSync, globSync, mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { ROOT } from '../../../support/project-files.ts'
-import { runDotnet } from '../../../support/conformance/dotnet.ts'
+import { ROOT } from '#support/project-files.ts'
+import { runDotnet } from '#support/conformance/dotnet.ts'
 
 it('[CLIENT-17] `dotnet build` builds the C# client without any NuGet package', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'gamemesh-csproj-'))

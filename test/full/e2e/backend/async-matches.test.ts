@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals'
-import type { MatchEvent } from '../../../../src/backend/index.ts'
-import { matchTurnEvent } from '../../../../src/backend/schemas/match.ts'
-import { addAsyncServer } from '../../../support/e2e/async-server.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import type { MatchEvent } from '#src/backend/index.ts'
+import { matchTurnEvent } from '#src/backend/schemas/match.ts'
+import { addAsyncServer } from '#support/e2e/async-server.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 it('[MATCH-961] passes a turn to onMatchEvent with nobody connected, and again if the hook throws', async () => {
   await using cluster = new InProcessCluster()

@@ -1,13 +1,7 @@
 import { describe, it } from '@jest/globals'
-import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
-import { MAX_PIPELINED } from '../../../../src/platform/http/listen.ts'
-import {
-  expectUnharmed,
-  largestAsset,
-  PROTECTED,
-  startFlood,
-  unreadFlood,
-} from '../../../support/e2e/floods.ts'
+import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
+import { MAX_PIPELINED } from '#src/platform/http/listen.ts'
+import { expectUnharmed, largestAsset, PROTECTED, startFlood, unreadFlood } from '#support/e2e/floods.ts'
 
 const PATHS = ['/docs/swagger-ui-bundle.js', '/openapi.json', '/metrics']
 

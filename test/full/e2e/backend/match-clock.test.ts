@@ -5,8 +5,8 @@ import { constants, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it } from '@jest/globals'
-import { GRACE_MS } from '../../../../src/backend/regions/outages/outages.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { GRACE_MS } from '#src/backend/regions/outages/outages.ts'
+import { itNeeding } from '#support/needs.ts'
 import { duringFlood, expectRestartRefund, measurePause, startTimedMatch } from './timed-match.ts'
 
 const LOCK_HOLDER = join(import.meta.dirname, '../../../support/lock-holder.ts')

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { connect } from '../../../../src/client/index.ts'
-import { CLOCK_MS, type State } from '../../../support/clock-rules.ts'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { connect } from '#src/client/index.ts'
+import { CLOCK_MS, type State } from '#support/clock-rules.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 const GOOD_RULES = `export * from ${JSON.stringify(join(import.meta.dirname, '../../../support/clock-rules.ts'))}`
 const BAD_RULES = `export const reduce = (state) => state.missing.field

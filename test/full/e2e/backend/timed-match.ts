@@ -4,11 +4,11 @@ import { connect as connectSocket, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import { GRACE_MS } from '../../../../src/backend/regions/outages/outages.ts'
-import { connect, type GameSession } from '../../../../src/client/index.ts'
-import { ProcessCluster, type Settings } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import type { ServerProcess } from '../../../support/server-process.ts'
+import { GRACE_MS } from '#src/backend/regions/outages/outages.ts'
+import { connect, type GameSession } from '#src/client/index.ts'
+import { ProcessCluster, type Settings } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import type { ServerProcess } from '#support/server-process.ts'
 
 /** The state is the match time of the last event. */
 const RULES = `export const reduce = (state, event, { nowMs }) => ({ state: nowMs })

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
-import { connect, type GameSession } from '../../../../src/client/index.ts'
-import { DUEL } from '../../../support/conformance/cluster.ts'
-import { ProcessCluster, waitForRegions } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { connect, type GameSession } from '#src/client/index.ts'
+import { DUEL } from '#support/conformance/cluster.ts'
+import { ProcessCluster, waitForRegions } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 function waitForRegion(sessions: readonly GameSession[], expected: string) {
   const hasArrived = () => sessions.every(({ region }) => region === expected)

@@ -2,12 +2,12 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
-import { inParallel, sumMetric } from '../../../support/load/server-cluster.ts'
-import { connect } from '../../../../src/client/index.ts'
-import { Cluster, DUEL } from '../../../support/conformance/cluster.ts'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { SECRET_RULES } from '../../../support/queues.ts'
+import { inParallel, sumMetric } from '#support/load/server-cluster.ts'
+import { connect } from '#src/client/index.ts'
+import { Cluster, DUEL } from '#support/conformance/cluster.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { SECRET_RULES } from '#support/queues.ts'
 
 const SOLO = { ...DUEL, teams: 1, rules: SECRET_RULES }
 const MATCH_READS = /store_duration.*_count.*read_matches/

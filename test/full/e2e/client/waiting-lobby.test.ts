@@ -1,8 +1,8 @@
 import { expect, it } from '@jest/globals'
-import { connect } from '../../../../src/client/index.ts'
-import { Cluster, DUEL } from '../../../support/conformance/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { SECRET_RULES } from '../../../support/queues.ts'
+import { connect } from '#src/client/index.ts'
+import { Cluster, DUEL } from '#support/conformance/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { SECRET_RULES } from '#support/queues.ts'
 
 const STRANGERS = 20
 const REGIONS = ['eu', 'us', 'asia']

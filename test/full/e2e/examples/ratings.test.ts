@@ -3,11 +3,11 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { afterAll, afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { Ratings } from '../../../../examples/ratings/ratings.ts'
-import { startMatch } from '../../../../src/testing/index.ts'
-import { ExamplePrograms, type Program } from '../../../support/e2e/example-programs.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { type SeenMatch, sendWithRetries } from '../../../support/waiting-player.ts'
+import { startMatch } from '#src/testing/index.ts'
+import { ExamplePrograms, type Program } from '#support/e2e/example-programs.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { type SeenMatch, sendWithRetries } from '#support/waiting-player.ts'
 
 /** The ratings after one match between two new players. */
 const WINNER = { rating: 1516, matches: 1 }

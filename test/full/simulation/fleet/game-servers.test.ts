@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { checkSeedsUntil } from '../../../support/simulation/fleet/fleet-seeds.ts'
+import { checkSeedsUntil } from '#support/simulation/fleet/fleet-seeds.ts'
 
 it('[MATCH-90] a failover waits for its whole timeout if the new game server never gets ready', async () => {
   const shares = { allocatorFailureShare: 0.5, slowStartShare: 0, receiverFailureShare: 0 }

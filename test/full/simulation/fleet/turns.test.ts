@@ -3,7 +3,7 @@ import {
   checkDeadlineSeeds,
   checkPresenceSeeds,
   checkTurnSeeds,
-} from '../../../support/simulation/fleet/turns/turn-seeds.ts'
+} from '#support/simulation/fleet/turns/turn-seeds.ts'
 
 it('[MATCH-206] timed matches lose no turn in 100 sequences of total outages', async () => {
   expect((await checkTurnSeeds(100)).failed).toEqual([])

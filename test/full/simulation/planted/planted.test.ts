@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Violation } from '../../../../src/lab/simulator/world/trace.ts'
-import { checkFleetSeed } from '../../../support/simulation/fleet/fleet-seeds.ts'
-import { PLANTED_BUGS } from '../../../support/simulation/planted/backend-bugs.ts'
-import { PLANTED_ENGINE_BUGS } from '../../../support/simulation/planted/engine-bugs.ts'
-import { findBug, findEngineBug } from '../../../support/simulation/planted/find-bug.ts'
-import type { PlantedBug } from '../../../support/simulation/planted/planted-bug.ts'
-import { runSabotagedMesh } from '../../../support/simulation/planted/sabotaged-mesh.ts'
+import type { Violation } from '#src/lab/simulator/world/trace.ts'
+import { checkFleetSeed } from '#support/simulation/fleet/fleet-seeds.ts'
+import { PLANTED_BUGS } from '#support/simulation/planted/backend-bugs.ts'
+import { PLANTED_ENGINE_BUGS } from '#support/simulation/planted/engine-bugs.ts'
+import { findBug, findEngineBug } from '#support/simulation/planted/find-bug.ts'
+import type { PlantedBug } from '#support/simulation/planted/planted-bug.ts'
+import { runSabotagedMesh } from '#support/simulation/planted/sabotaged-mesh.ts'
 
 const SECONDS = 20
 const RANGE = { from: 1, seeds: 100 }

@@ -1,5 +1,5 @@
-import { runtime, emptyKeyspace } from '../../../support/cassandra/keyspaces.ts'
-import { clusterTablesContract } from '../../../support/contract/cluster-tables-contract.ts'
+import { runtime, emptyKeyspace } from '#support/cassandra/keyspaces.ts'
+import { clusterTablesContract } from '#support/contract/cluster-tables-contract.ts'
 
 clusterTablesContract('Cassandra', async () => {
   const keyspace = await emptyKeyspace()

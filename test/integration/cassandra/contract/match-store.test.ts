@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { connect, type Connection } from '../../../../src/backend/storage/cassandra/connection/connect.ts'
-import { consistencyLevels } from '../../../../src/backend/storage/cassandra/connection/levels.ts'
-import { CassandraMatchStore } from '../../../../src/backend/storage/cassandra/matches/match-store.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { runtime, emptyKeyspace, type TestKeyspace } from '../../../support/cassandra/keyspaces.ts'
-import { matchScanContract } from '../../../support/contract/match-scan-contract.ts'
-import { matchStoreClient, matchStoreContract, row } from '../../../support/contract/match-store-contract.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { connect, type Connection } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { CassandraMatchStore } from '#src/backend/storage/cassandra/matches/match-store.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { runtime, emptyKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
+import { matchScanContract } from '#support/contract/match-scan-contract.ts'
+import { matchStoreClient, matchStoreContract, row } from '#support/contract/match-store-contract.ts'
 
 const { consistencies } = cassandra.types
 

@@ -1,5 +1,5 @@
-import { runtime, emptyKeyspace } from '../../../support/cassandra/keyspaces.ts'
-import { playerStoreContract } from '../../../support/contract/player-store-contract.ts'
+import { runtime, emptyKeyspace } from '#support/cassandra/keyspaces.ts'
+import { playerStoreContract } from '#support/contract/player-store-contract.ts'
 
 playerStoreContract('Cassandra', async () => {
   const keyspace = await emptyKeyspace()

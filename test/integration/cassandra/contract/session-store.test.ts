@@ -1,5 +1,5 @@
-import { sessionStoreContract } from '../../../support/contract/session-store-contract.ts'
-import { runtime, emptyKeyspace } from '../../../support/cassandra/keyspaces.ts'
+import { sessionStoreContract } from '#support/contract/session-store-contract.ts'
+import { runtime, emptyKeyspace } from '#support/cassandra/keyspaces.ts'
 
 sessionStoreContract('Cassandra', async (sessionSettings) => {
   const keyspace = await emptyKeyspace()

@@ -1,4 +1,4 @@
-import { eventually } from '../../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 import { Connection, type HttpRequest } from '../connection.ts'
 import type { Deployment } from '../deployment.ts'
 import { call, type Expectation } from './recorder.ts'

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { plainLayer, type SocketLayer } from '../../../../src/mesh/transport/socket-layer.ts'
-import { pskLayer } from '../../../../src/mesh/transport/tls-psk.ts'
+import { plainLayer, type SocketLayer } from '#src/mesh/transport/socket-layer.ts'
+import { pskLayer } from '#src/mesh/transport/tls-psk.ts'
 import { RawClient } from './raw-client.ts'
 import { TcpNodes } from './tcp-nodes.ts'
 import { CLUSTER, unusedAddress } from './tcp-world.ts'

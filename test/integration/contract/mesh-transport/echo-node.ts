@@ -3,11 +3,11 @@
  * receives. It reads the commands `say <address> <text>` and `stop` from standard input.
  */
 import { createInterface } from 'node:readline'
-import { seededStream } from '../../../../src/base/rng.ts'
-import type { EngineEffect, EngineInput, MeshEngine } from '../../../../src/mesh/engine/port.ts'
-import { EngineHost, systemTimers } from '../../../../src/mesh/transport/host.ts'
-import { TcpTransport } from '../../../../src/mesh/transport/tcp.ts'
-import { pskLayer } from '../../../../src/mesh/transport/tls-psk.ts'
+import { seededStream } from '#src/base/rng.ts'
+import type { EngineEffect, EngineInput, MeshEngine } from '#src/mesh/engine/port.ts'
+import { EngineHost, systemTimers } from '#src/mesh/transport/host.ts'
+import { TcpTransport } from '#src/mesh/transport/tcp.ts'
+import { pskLayer } from '#src/mesh/transport/tls-psk.ts'
 import { encodeFrame, decodeFrame } from './test-node.ts'
 
 interface SendCommand {

@@ -1,12 +1,12 @@
 import { createServer } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { encodeHello } from '../../../../src/mesh/transport/hello.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { encodeHello } from '#src/mesh/transport/hello.ts'
+import { eventually } from '#support/eventually.ts'
 import { RawClient, UNKNOWN_PEER } from './raw-client.ts'
 import { TcpNodes } from './tcp-nodes.ts'
 import { type TestNode, encodeFrame } from './test-node.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const nodes = new TcpNodes()
 const clients: RawClient[] = []

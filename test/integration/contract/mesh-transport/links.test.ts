@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { eventually } from '../../../support/eventually.ts'
+import { eventually } from '#support/eventually.ts'
 import { TcpNodes } from './tcp-nodes.ts'
 import { tcpTransport, unusedAddress } from './tcp-world.ts'
 

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { type Socket, connect } from 'node:net'
-import { type Hello, encodeHello } from '../../../../src/mesh/transport/hello.ts'
+import { type Hello, encodeHello } from '#src/mesh/transport/hello.ts'
 import { CLUSTER } from './tcp-world.ts'
 
 export const UNKNOWN_PEER: Hello = {

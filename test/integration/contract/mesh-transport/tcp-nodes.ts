@@ -1,4 +1,4 @@
-import type { TcpOptions } from '../../../../src/mesh/transport/tcp.ts'
+import type { TcpOptions } from '#src/mesh/transport/tcp.ts'
 import { tcpTransport } from './tcp-world.ts'
 import { TestNode } from './test-node.ts'
 

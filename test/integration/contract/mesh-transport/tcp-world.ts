@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { type TcpOptions, TcpTransport } from '../../../../src/mesh/transport/tcp.ts'
-import type { MutualTlsFiles } from '../../../../src/mesh/transport/tls-mutual.ts'
-import { freePorts } from '../../../support/ports.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { type TcpOptions, TcpTransport } from '#src/mesh/transport/tcp.ts'
+import type { MutualTlsFiles } from '#src/mesh/transport/tls-mutual.ts'
+import { freePorts } from '#support/ports.ts'
 
 export const CLUSTER = 'test'
 

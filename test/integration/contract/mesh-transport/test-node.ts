@@ -1,5 +1,5 @@
-import type { Priority, Transport } from '../../../../src/mesh/transport/transport.ts'
-import { eventually } from '../../../support/eventually.ts'
+import type { Priority, Transport } from '#src/mesh/transport/transport.ts'
+import { eventually } from '#support/eventually.ts'
 
 export interface Received {
   readonly from: string

@@ -2,7 +2,7 @@ import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { type MutualTlsFiles, mutualTlsLayer } from '../../../../src/mesh/transport/tls-mutual.ts'
+import { type MutualTlsFiles, mutualTlsLayer } from '#src/mesh/transport/tls-mutual.ts'
 import { TcpNodes } from './tcp-nodes.ts'
 import { certificateFiles } from './tcp-world.ts'
 

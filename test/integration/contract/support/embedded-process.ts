@@ -8,12 +8,12 @@
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { writeSync } from 'node:fs'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
-import type { StartResult } from '../../../../src/backend/sessions/decide.ts'
-import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
-import { openEmbeddedSessionStore } from '../../../../src/backend/storage/embedded/embedded-session-store.ts'
-import { noStoreEvents } from '../../../support/no-events.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import type { StartResult } from '#src/backend/sessions/decide.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
+import { openEmbeddedSessionStore } from '#src/backend/storage/embedded/embedded-session-store.ts'
+import { noStoreEvents } from '#support/no-events.ts'
 
 const STDOUT = 1
 const LOADING_CLIENTS = 32

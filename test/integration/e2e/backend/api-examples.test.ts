@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect } from '@jest/globals'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const it = itNeeding('a POSIX shell', 'curl')
 const run = promisify(execFile)

@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import type { MatchEvent } from '../../../../src/backend/index.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { addAsyncServer } from '../../../support/e2e/async-server.ts'
-import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
+import type { MatchEvent } from '#src/backend/index.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { addAsyncServer } from '#support/e2e/async-server.ts'
+import { FeedClient, startSession } from '#support/e2e/live-server.ts'
 
 const DAY_MS = 86_400_000
 

@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { eventually } from '../../../support/eventually.ts'
-import { readEmbeddedRows, tablesContaining } from '../../../support/stored-rows.ts'
+import { eventually } from '#support/eventually.ts'
+import { readEmbeddedRows, tablesContaining } from '#support/stored-rows.ts'
 import {
   createUser,
   eraseDuringMatch,
   eraseWhilePlaying,
   startServers,
   withServers,
-} from '../../../support/e2e/erasure-scenario.ts'
-import { startSession } from '../../../support/e2e/live-server.ts'
+} from '#support/e2e/erasure-scenario.ts'
+import { startSession } from '#support/e2e/live-server.ts'
 
 const dataDir = mkdtempSync(join(tmpdir(), 'gamemesh-erasure-'))
 afterAll(() => rmSync(dataDir, { recursive: true }))

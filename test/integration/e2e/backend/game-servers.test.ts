@@ -6,10 +6,10 @@ import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { Webhook } from 'standardwebhooks'
 import supertest from 'supertest'
-import type { AllocationRequest } from '../../../../src/backend/matches/ports.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { allMatched, sendWithRetries, WaitingPlayer } from '../../../support/waiting-player.ts'
+import type { AllocationRequest } from '#src/backend/matches/ports.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { allMatched, sendWithRetries, WaitingPlayer } from '#support/waiting-player.ts'
 
 const SECRET = randomBytes(32).toString('base64')
 const cluster = new InProcessCluster({ MATCH_WEBHOOK_SECRET: SECRET })

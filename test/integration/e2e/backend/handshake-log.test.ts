@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { createApp } from '../../../../src/backend/app.ts'
-import { acceptWebSocket } from '../../../../src/backend/live/web-sockets.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { type HttpServer, listen } from '../../../../src/platform/http/listen.ts'
-import { RequestRejectedError } from '../../../../src/platform/http/problems.ts'
-import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
-import { EXPIRED_ID, FakeDeps, SESSION_ID } from '../../../support/backend/api-fixture.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { Wire } from '../../../support/e2e/http-wire.ts'
+import { createApp } from '#src/backend/app.ts'
+import { acceptWebSocket } from '#src/backend/live/web-sockets.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { type HttpServer, listen } from '#src/platform/http/listen.ts'
+import { RequestRejectedError } from '#src/platform/http/problems.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { EXPIRED_ID, FakeDeps, SESSION_ID } from '#support/backend/api-fixture.ts'
+import { eventually } from '#support/eventually.ts'
+import { Wire } from '#support/e2e/http-wire.ts'
 
 let server: HttpServer
 let loggedStatuses: number[]

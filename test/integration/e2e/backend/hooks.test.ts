@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import request from 'supertest'
-import type { BeforeStart } from '../../../../src/backend/index.ts'
-import { InProcessCluster, waitForRegions } from '../../../support/cluster.ts'
-import { httpError } from '../../../support/http-error.ts'
+import type { BeforeStart } from '#src/backend/index.ts'
+import { InProcessCluster, waitForRegions } from '#support/cluster.ts'
+import { httpError } from '#support/http-error.ts'
 
 const servers = new InProcessCluster()
 /** The regions whose hook ran, by user. */

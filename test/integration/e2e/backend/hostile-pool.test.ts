@@ -1,12 +1,12 @@
 import { expect, it } from '@jest/globals'
-import { formatMatchRow } from '../../../../src/backend/storage/embedded/match-rows.ts'
-import { callApi } from '../../../support/call-api.ts'
-import { InProcessCluster, ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { SECRET_RULES } from '../../../support/queues.ts'
-import { editFolder } from '../../../support/raw-folder.ts'
-import { SHIFTED_CLOCK_FLAGS } from '../../../support/shifted-clock.ts'
-import { readEmbeddedRows, tablesContaining } from '../../../support/stored-rows.ts'
+import { formatMatchRow } from '#src/backend/storage/embedded/match-rows.ts'
+import { callApi } from '#support/call-api.ts'
+import { InProcessCluster, ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { SECRET_RULES } from '#support/queues.ts'
+import { editFolder } from '#support/raw-folder.ts'
+import { SHIFTED_CLOCK_FLAGS } from '#support/shifted-clock.ts'
+import { readEmbeddedRows, tablesContaining } from '#support/stored-rows.ts'
 
 /** In a key of 64 or more characters, lmdb-js reads these two control characters as the start of a number. */
 const POOL = `${'a'.repeat(44)}\u0000\u0010${'b'.repeat(16)}`

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import supertest from 'supertest'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { type HttpServer, listen } from '../../../../src/platform/http/listen.ts'
-import { LINES_PER_MINUTE } from '../../../../src/platform/http/log-budget.ts'
-import { recordingLog } from '../../../support/backend/api-fixture.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { Wire, type WireResponse } from '../../../support/e2e/http-wire.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { type HttpServer, listen } from '#src/platform/http/listen.ts'
+import { LINES_PER_MINUTE } from '#src/platform/http/log-budget.ts'
+import { recordingLog } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { Wire, type WireResponse } from '#support/e2e/http-wire.ts'
 
 const KEY = 'the secret of the login service 01'
 const main = newMain({ logLevel: 'debug' }, KEY)

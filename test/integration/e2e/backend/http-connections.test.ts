@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { once } from 'node:events'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { type HttpServer, listen, MAX_STARTS_PER_TURN } from '../../../../src/platform/http/listen.ts'
-import { serveFake } from '../../../support/e2e/fake-server.ts'
-import { Wire } from '../../../support/e2e/http-wire.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { type HttpServer, listen, MAX_STARTS_PER_TURN } from '#src/platform/http/listen.ts'
+import { serveFake } from '#support/e2e/fake-server.ts'
+import { Wire } from '#support/e2e/http-wire.ts'
 
 const HEALTH = 'GET /health HTTP/1.1\r\nHost: x\r\n\r\n'
 const START =

@@ -1,12 +1,12 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
-import { MAX_BODY_BYTES } from '../../../../src/backend/api/middleware/middleware.ts'
-import { MAX_PIPELINED } from '../../../../src/platform/http/listen.ts'
-import { problemDocument } from '../../../../src/backend/schemas/problem.ts'
-import { MAX_DISCARDED_BYTES } from '../../../../src/platform/http/prepare-request.ts'
-import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
-import { type FakeServer, serveFake } from '../../../support/e2e/fake-server.ts'
-import { parseResponses, Wire, type WireResponse } from '../../../support/e2e/http-wire.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { MAX_BODY_BYTES } from '#src/backend/api/middleware/middleware.ts'
+import { MAX_PIPELINED } from '#src/platform/http/listen.ts'
+import { problemDocument } from '#src/backend/schemas/problem.ts'
+import { MAX_DISCARDED_BYTES } from '#src/platform/http/prepare-request.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { type FakeServer, serveFake } from '#support/e2e/fake-server.ts'
+import { parseResponses, Wire, type WireResponse } from '#support/e2e/http-wire.ts'
+import { itNeeding } from '#support/needs.ts'
 
 /** No test reaches these, so a timeout cannot reject a request or close a connection. */
 const LONG_TIMEOUTS = {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { problemDocument } from '../../../../src/backend/schemas/problem.ts'
-import { type FakeServer, serveFake } from '../../../support/e2e/fake-server.ts'
-import { Wire, type WireResponse } from '../../../support/e2e/http-wire.ts'
+import { problemDocument } from '#src/backend/schemas/problem.ts'
+import { type FakeServer, serveFake } from '#support/e2e/fake-server.ts'
+import { Wire, type WireResponse } from '#support/e2e/http-wire.ts'
 
 let server: FakeServer['server']
 

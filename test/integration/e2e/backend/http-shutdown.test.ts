@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { problemDocument } from '../../../../src/backend/schemas/problem.ts'
-import { Wire } from '../../../support/e2e/http-wire.ts'
-import { serveFake } from '../../../support/e2e/fake-server.ts'
+import { problemDocument } from '#src/backend/schemas/problem.ts'
+import { Wire } from '#support/e2e/http-wire.ts'
+import { serveFake } from '#support/e2e/fake-server.ts'
 
 const GRACE_MS = 60_000
 const START =

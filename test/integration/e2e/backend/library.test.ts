@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import express, { type ErrorRequestHandler } from 'express'
 import request from 'supertest'
-import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
-import { ConfigError, loadConfig, type ServerOptions } from '../../../../src/backend/index.ts'
-import { closed, listenOn } from '../../../support/e2e/gamemesh-process.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { httpError } from '../../../support/http-error.ts'
-import { freePorts } from '../../../support/ports.ts'
+import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
+import { ConfigError, loadConfig, type ServerOptions } from '#src/backend/index.ts'
+import { closed, listenOn } from '#support/e2e/gamemesh-process.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { httpError } from '#support/http-error.ts'
+import { freePorts } from '#support/ports.ts'
 
 const PLAYER_KEY = 'a-secret-of-32-characters-or-more'
 const bearer = (userId: string) => ({ authorization: `Bearer ${signPlayerToken(PLAYER_KEY, userId)}` })

@@ -1,11 +1,11 @@
 // Real server processes that share one embedded store and communicate over real sockets.
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { sessionIdForKey } from '../../../../src/backend/sessions/session.ts'
-import { version } from '../../../../src/platform/version.ts'
-import { ProcessCluster, waitForRegions } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import type { ServerProcess } from '../../../support/server-process.ts'
+import { sessionIdForKey } from '#src/backend/sessions/session.ts'
+import { version } from '#src/platform/version.ts'
+import { ProcessCluster, waitForRegions } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import type { ServerProcess } from '#support/server-process.ts'
 
 interface Session {
   readonly session_id: string

@@ -1,14 +1,14 @@
 // Counts the expensive steps of a move. Unlike CPU time, these counts are the same on every machine.
 import { Socket } from 'node:net'
 import { afterAll, expect, it, jest } from '@jest/globals'
-import { LocalMatch } from '../../../../src/backend/matches/local-match.ts'
-import { RulesWorker } from '../../../../src/backend/rules-vm/rules-worker.ts'
-import { GroupCommit } from '../../../../src/backend/storage/embedded/group-commit.ts'
-import { connect } from '../../../../src/client/index.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { SECRET_RULES } from '../../../support/queues.ts'
-import type * as rules from '../../../support/secret-rules.ts'
+import { LocalMatch } from '#src/backend/matches/local-match.ts'
+import { RulesWorker } from '#src/backend/rules-vm/rules-worker.ts'
+import { GroupCommit } from '#src/backend/storage/embedded/group-commit.ts'
+import { connect } from '#src/client/index.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { SECRET_RULES } from '#support/queues.ts'
+import type * as rules from '#support/secret-rules.ts'
 
 const MOVES = 10
 

@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { UndiciRegionClient } from '../../../../src/backend/forwarding/undici-region-client.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { UndiciRegionClient } from '#src/backend/forwarding/undici-region-client.ts'
+import { eventually } from '#support/eventually.ts'
 
 let server: Server
 let port: number

@@ -5,8 +5,8 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { callCli } from '../../../support/cli.ts'
-import { closed, listenOn, runGamemesh } from '../../../support/e2e/gamemesh-process.ts'
+import { callCli } from '#support/cli.ts'
+import { closed, listenOn, runGamemesh } from '#support/e2e/gamemesh-process.ts'
 
 let folder: string
 

@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
-import { ProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import type { ServerProcess } from '../../../support/server-process.ts'
-import { FeedClient, startSession } from '../../../support/e2e/live-server.ts'
+import { ProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import type { ServerProcess } from '#support/server-process.ts'
+import { FeedClient, startSession } from '#support/e2e/live-server.ts'
 
 /** Plants two bugs in the server process, in the validation of feed messages and of console messages. */
 const PLANT_BUGS = `

@@ -4,8 +4,8 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { eventually } from '../../../support/eventually.ts'
-import { requestStop } from '../../../../src/cli/up/child-process.ts'
+import { eventually } from '#support/eventually.ts'
+import { requestStop } from '#src/cli/up/child-process.ts'
 
 const ENTRY = join(import.meta.dirname, '../../../../dist/cli/main.js')
 

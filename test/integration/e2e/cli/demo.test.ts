@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SupervisedDemo } from '../../../../src/cli/up/demo.ts'
-import type { DemoState } from '../../../../src/backend/console/state.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
+import { SupervisedDemo } from '#src/cli/up/demo.ts'
+import type { DemoState } from '#src/backend/console/state.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
 
 const STUB_SERVER = join(import.meta.dirname, 'stub-server.js')
 

@@ -13,8 +13,8 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { readProjectFile } from '../../../support/project-files.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { readProjectFile } from '#support/project-files.ts'
+import { itNeeding } from '#support/needs.ts'
 import { pretendNode } from './pretend-node.ts'
 
 const LAUNCHER = fileURLToPath(new URL('../../../../bin/gamemesh.js', import.meta.url))

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import { resolve } from 'node:path'
-import { localServers, portProblems, attributeToHost } from '../../../../src/cli/up/local-servers.ts'
-import { formatBanner } from '../../../../src/cli/up/up.ts'
-import { loadConfig, tryLoadConfig } from '../../../../src/backend/config/server-config.ts'
+import { localServers, portProblems, attributeToHost } from '#src/cli/up/local-servers.ts'
+import { formatBanner } from '#src/cli/up/up.ts'
+import { loadConfig, tryLoadConfig } from '#src/backend/config/server-config.ts'
 
 function loadConfigs(environment: Record<string, string>, choices = {}) {
   return localServers(environment, choices).servers.map((server) => {

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { WebSocketServer } from 'ws'
-import { callCli } from '../../../support/cli.ts'
+import { callCli } from '#support/cli.ts'
 
 const ID = '0b0e2f0c-5d0e-4c55-9d0b-3f1f6f1f8a11'
 const AT = '2026-01-01T00:00:00.000Z'

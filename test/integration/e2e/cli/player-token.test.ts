@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals'
-import { PlayerTokens, sharedSecretKeys } from '../../../../src/backend/auth/player-tokens.ts'
-import { JSON_HEADERS, post } from '../../../support/backend/api-fixture.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { callCli } from '../../../support/cli.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
+import { PlayerTokens, sharedSecretKeys } from '#src/backend/auth/player-tokens.ts'
+import { JSON_HEADERS, post } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { callCli } from '#support/cli.ts'
+import { InProcessCluster } from '#support/cluster.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { fileURLToPath } from 'node:url'
-import { SupervisedServer, launchServer } from '../../../../src/cli/up/server-process.ts'
-import { NO_DEMO } from '../../../../src/backend/startup/supervisor-link.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
+import { SupervisedServer, launchServer } from '#src/cli/up/server-process.ts'
+import { NO_DEMO } from '#src/backend/startup/supervisor-link.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
 
 const SCRIPT = fileURLToPath(new URL('./stub-server.js', import.meta.url))
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { searchSessions, session } from '../../../../src/cli/api/session-search.ts'
-import { callCli } from '../../../support/cli.ts'
-import { InProcessCluster, type InProcessServer } from '../../../support/cluster.ts'
+import { searchSessions, session } from '#src/cli/api/session-search.ts'
+import { callCli } from '#support/cli.ts'
+import { InProcessCluster, type InProcessServer } from '#support/cluster.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 const UNKNOWN_ID = '550e8400-e29b-41d4-a716-446655440000'

@@ -15,7 +15,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { itNeeding } from '../../../support/needs.ts'
+import { itNeeding } from '#support/needs.ts'
 import { pretendNode } from './pretend-node.ts'
 
 const SCRIPTS = join(import.meta.dirname, '../../../../scripts')

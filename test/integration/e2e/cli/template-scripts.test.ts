@@ -3,7 +3,7 @@ import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
-import { ROOT } from '../../../support/project-files.ts'
+import { ROOT } from '#support/project-files.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-scripts-'))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
-import { SERVER_V8_FLAGS } from '../../../../src/cli/v8-flags.ts'
+import { SERVER_V8_FLAGS } from '#src/cli/v8-flags.ts'
 
 const MODULE = new URL('../../../../dist/cli/v8-flags.js', import.meta.url)
 const SET_FLAGS = `(await import(${JSON.stringify(MODULE)})).setMissingV8Flags()`

@@ -1,10 +1,10 @@
 // Asynchronous matches with the real client, against a real server.
 import { afterAll, expect, it } from '@jest/globals'
-import { connect, type GameSession, type MatchEntry } from '../../../../src/client/index.ts'
-import { InProcessCluster } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import type * as rules from '../../../support/secret-rules.ts'
-import { addAsyncServer } from '../../../support/e2e/async-server.ts'
+import { connect, type GameSession, type MatchEntry } from '#src/client/index.ts'
+import { InProcessCluster } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import type * as rules from '#support/secret-rules.ts'
+import { addAsyncServer } from '#support/e2e/async-server.ts'
 
 const cluster = new InProcessCluster()
 const sessions: GameSession[] = []

@@ -2,11 +2,11 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
-import { connect, GamemeshError, type GameSession } from '../../../../src/client/index.ts'
-import { InProcessCluster, type InProcessServer } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { FaultyProxy } from '../../../support/e2e/faulty-proxy.ts'
-import { FeedClient } from '../../../support/e2e/live-server.ts'
+import { connect, GamemeshError, type GameSession } from '#src/client/index.ts'
+import { InProcessCluster, type InProcessServer } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
+import { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
+import { FeedClient } from '#support/e2e/live-server.ts'
 
 // With this policy, every start except a retry creates a new session.
 const cluster = new InProcessCluster({ ACTIVE_SESSION_POLICY: 'allow' })

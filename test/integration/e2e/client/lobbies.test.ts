@@ -1,9 +1,9 @@
 // A lobby with the real client, against three real servers.
 import { randomUUID } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
-import { connect, type GameSession, type Match, type MatchEvents } from '../../../../src/client/index.ts'
-import { InProcessCluster, type InProcessServer } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { connect, type GameSession, type Match, type MatchEvents } from '#src/client/index.ts'
+import { InProcessCluster, type InProcessServer } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 const shared = { teams: 4, team_size: 1, min_players: 2, latency_ms: [5_000, 5_000] }
 const sessions: GameSession[] = []

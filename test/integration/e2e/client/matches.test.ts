@@ -1,9 +1,9 @@
 // Page reloads and aborted calls against real servers. The scenarios that apply to every client are in test/deep/conformance.
 import { randomUUID } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
-import { connect, type GameSession, type Match, type MatchEvents } from '../../../../src/client/index.ts'
-import { InProcessCluster, type InProcessServer } from '../../../support/cluster.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { connect, type GameSession, type Match, type MatchEvents } from '#src/client/index.ts'
+import { InProcessCluster, type InProcessServer } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 
 const realFetch = fetch
 const realStorage = Object.getOwnPropertyDescriptor(globalThis, 'sessionStorage')

@@ -1,8 +1,8 @@
 import { afterEach, expect, it } from '@jest/globals'
-import { GossiperNodes } from '../../../support/e2e/gossiper-nodes.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { failingEngines, isFrameWith } from '../../../support/failing-engine.ts'
-import { freePorts } from '../../../support/ports.ts'
+import { GossiperNodes } from '#support/e2e/gossiper-nodes.ts'
+import { eventually } from '#support/eventually.ts'
+import { failingEngines, isFrameWith } from '#support/failing-engine.ts'
+import { freePorts } from '#support/ports.ts'
 
 const plantBug = failingEngines()
 const nodes = new GossiperNodes()

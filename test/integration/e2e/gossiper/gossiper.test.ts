@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { callCli } from '../../../support/cli.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { GossiperNodes, agreed, clusterOf, isServing } from '../../../support/e2e/gossiper-nodes.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { callCli } from '#support/cli.ts'
+import { eventually } from '#support/eventually.ts'
+import { freePorts } from '#support/ports.ts'
+import { GossiperNodes, agreed, clusterOf, isServing } from '#support/e2e/gossiper-nodes.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const TEST_MS = 120_000
 const curl = async (...args: string[]) => (await promisify(execFile)('curl', ['-s', ...args])).stdout

@@ -3,11 +3,11 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
-import { readGlomersCommand } from '../../../../src/cli/glomers/options.ts'
-import { runOnce } from '../../../../src/cli/glomers/run.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { itNeeding } from '../../../support/needs.ts'
-import { ENTRY } from '../../../support/server-process.ts'
+import { readGlomersCommand } from '#src/cli/glomers/options.ts'
+import { runOnce } from '#src/cli/glomers/run.ts'
+import { eventually } from '#support/eventually.ts'
+import { itNeeding } from '#support/needs.ts'
+import { ENTRY } from '#support/server-process.ts'
 
 const NODE = join(import.meta.dirname, 'glomers', 'node.js')
 

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, jest } from '@jest/globals'
-import { maelstrom } from '../../../../src/cli/glomers/maelstrom.ts'
+import { maelstrom } from '#src/cli/glomers/maelstrom.ts'
 import { MaelstromProcess } from './maelstrom-process.ts'
 
 const running: MaelstromProcess[] = []

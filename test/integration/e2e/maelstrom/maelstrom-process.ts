@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { ENTRY } from '../../../support/server-process.ts'
+import { ENTRY } from '#support/server-process.ts'
 
 /** The timeout is generous because only a failing test reaches it. */
 const WAIT_MS = 30_000

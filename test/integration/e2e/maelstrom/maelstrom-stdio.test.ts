@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream'
 import { describe, expect, it } from '@jest/globals'
-import type { NodeProgram } from '../../../../src/lab/maelstrom/node/node-port.ts'
-import { runStdioNode } from '../../../../src/lab/maelstrom/node/stdio-node.ts'
-import type { Body } from '../../../../src/lab/maelstrom/protocol/messages.ts'
-import { echo } from '../../../../src/lab/maelstrom/workloads/echo.ts'
+import type { NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
+import { runStdioNode } from '#src/lab/maelstrom/node/stdio-node.ts'
+import type { Body } from '#src/lab/maelstrom/protocol/messages.ts'
+import { echo } from '#src/lab/maelstrom/workloads/echo.ts'
 
 const line = (body: unknown) => `${JSON.stringify({ src: 'n2', dest: 'n1', body })}\n`
 const INIT = line({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1'] })

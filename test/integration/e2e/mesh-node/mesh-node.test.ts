@@ -1,8 +1,8 @@
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
-import { callCli } from '../../../support/cli.ts'
-import { closed, listenOn } from '../../../support/e2e/gamemesh-process.ts'
-import { freePorts } from '../../../support/ports.ts'
-import { MeshNodes } from '../../../support/e2e/mesh-nodes.ts'
+import { callCli } from '#support/cli.ts'
+import { closed, listenOn } from '#support/e2e/gamemesh-process.ts'
+import { freePorts } from '#support/ports.ts'
+import { MeshNodes } from '#support/e2e/mesh-nodes.ts'
 
 const TIMEOUT_MS = 90_000
 const mesh = new MeshNodes()

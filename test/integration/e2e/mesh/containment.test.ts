@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { MIN_RECOVERY_GAP_MS } from '../../../../src/mesh/sdk/engine-runner.ts'
-import type { GossipNode } from '../../../../src/mesh/sdk/index.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { failingEngines, isFrameWith } from '../../../support/failing-engine.ts'
+import { MIN_RECOVERY_GAP_MS } from '#src/mesh/sdk/engine-runner.ts'
+import type { GossipNode } from '#src/mesh/sdk/index.ts'
+import { eventually } from '#support/eventually.ts'
+import { failingEngines, isFrameWith } from '#support/failing-engine.ts'
 import { live, nextEvent, nodes, until } from './nodes.ts'
 
 const { start } = nodes()

@@ -11,10 +11,10 @@ import {
   lanConfig,
   localConfig,
   wanConfig,
-} from '../../../../src/mesh/sdk/index.ts'
-import { systemTimers } from '../../../../src/mesh/transport/host.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { listenOn } from '../../../support/e2e/gamemesh-process.ts'
+} from '#src/mesh/sdk/index.ts'
+import { systemTimers } from '#src/mesh/transport/host.ts'
+import { eventually } from '#support/eventually.ts'
+import { listenOn } from '#support/e2e/gamemesh-process.ts'
 import { agreed, live, nextEvent, nodes, nth, until } from './nodes.ts'
 
 const { start, mesh } = nodes()

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { type QueryResponse, type EventOf, UnknownMemberError } from '../../../../src/mesh/sdk/index.ts'
+import { type QueryResponse, type EventOf, UnknownMemberError } from '#src/mesh/sdk/index.ts'
 import { nextEvent, nodes, nth, until } from './nodes.ts'
 
 const { start, mesh } = nodes()

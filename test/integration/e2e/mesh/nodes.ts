@@ -1,6 +1,6 @@
 import { afterEach } from '@jest/globals'
-import type { NodeEnvironment } from '../../../../src/mesh/sdk/create-node.ts'
-import { type GossipNode, type NodeOptions, createNode } from '../../../../src/mesh/sdk/index.ts'
+import type { NodeEnvironment } from '#src/mesh/sdk/create-node.ts'
+import { type GossipNode, type NodeOptions, createNode } from '#src/mesh/sdk/index.ts'
 
 /** Creates real nodes on loopback ports and closes them after each test. */
 export function nodes(): {

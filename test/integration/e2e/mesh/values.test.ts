@@ -7,7 +7,7 @@ import {
   gCounter,
   jsonCodec,
   orSet,
-} from '../../../../src/mesh/sdk/index.ts'
+} from '#src/mesh/sdk/index.ts'
 import { live, nodes, nth, until } from './nodes.ts'
 
 const { start, mesh } = nodes()

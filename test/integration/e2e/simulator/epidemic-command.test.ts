@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
-import { freshFolder, gamemeshSim } from '../../../support/e2e/sim-commands.ts'
-import { itNeeding } from '../../../support/needs.ts'
+import { freshFolder, gamemeshSim } from '#support/e2e/sim-commands.ts'
+import { itNeeding } from '#support/needs.ts'
 
 describe('gamemesh sim', () => {
   it('[SIMR-2] runs the default simulation and prints the standard report', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { type Cells, ReplicatedRow } from '../../../support/simulation/fleet/database/replicas.ts'
+import { type Cells, ReplicatedRow } from '#support/simulation/fleet/database/replicas.ts'
 
 const NEVER = Infinity
 const on = (...replicas: number[]) =>

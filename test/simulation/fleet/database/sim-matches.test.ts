@@ -1,19 +1,15 @@
 import { describe, expect, it } from '@jest/globals'
-import { ENTRY_TTL_MS, type MatchStore, ROW_TTL_MS } from '../../../../src/backend/matches/ports.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { withDeadline } from '../../../../src/base/runtime-port.ts'
-import {
-  CrashPlan,
-  DatabaseHealth,
-  HEALTHY_DATABASE,
-} from '../../../support/simulation/fleet/database/faults.ts'
-import { MatchTables, SimMatchStore } from '../../../support/simulation/fleet/database/sim-matches.ts'
-import { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
-import { SimClock } from '../../../support/simulation/world/sim-clock.ts'
-import { SimProcess, simRuntime } from '../../../support/simulation/world/sim-process.ts'
-import { Tally } from '../../../../src/lab/simulator/world/trace.ts'
-import { matchStoreClient, matchStoreContract, row } from '../../../support/contract/match-store-contract.ts'
+import { ENTRY_TTL_MS, type MatchStore, ROW_TTL_MS } from '#src/backend/matches/ports.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { withDeadline } from '#src/base/runtime-port.ts'
+import { CrashPlan, DatabaseHealth, HEALTHY_DATABASE } from '#support/simulation/fleet/database/faults.ts'
+import { MatchTables, SimMatchStore } from '#support/simulation/fleet/database/sim-matches.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { SimClock } from '#support/simulation/world/sim-clock.ts'
+import { SimProcess, simRuntime } from '#support/simulation/world/sim-process.ts'
+import { Tally } from '#src/lab/simulator/world/trace.ts'
+import { matchStoreClient, matchStoreContract, row } from '#support/contract/match-store-contract.ts'
 
 const STEP_MS = 10
 

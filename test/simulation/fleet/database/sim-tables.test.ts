@@ -1,19 +1,19 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
+import { seededStream } from '#src/base/rng.ts'
 import {
   CRASH_POINTS,
   CrashPlan,
   DatabaseHealth,
   type DecisionFault,
   HEALTHY_DATABASE,
-} from '../../../support/simulation/fleet/database/faults.ts'
-import { Coordinator } from '../../../support/simulation/fleet/database/coordinator.ts'
-import { SimDatabase } from '../../../support/simulation/fleet/database/sim-database.ts'
-import { SimTables } from '../../../support/simulation/fleet/database/sim-tables.ts'
-import { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
-import { SimProcess } from '../../../support/simulation/world/sim-process.ts'
-import { Tally } from '../../../../src/lab/simulator/world/trace.ts'
-import { type Decision, EMPTY_SLOT } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+} from '#support/simulation/fleet/database/faults.ts'
+import { Coordinator } from '#support/simulation/fleet/database/coordinator.ts'
+import { SimDatabase } from '#support/simulation/fleet/database/sim-database.ts'
+import { SimTables } from '#support/simulation/fleet/database/sim-tables.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { SimProcess } from '#support/simulation/world/sim-process.ts'
+import { Tally } from '#src/lab/simulator/world/trace.ts'
+import { type Decision, EMPTY_SLOT } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 
 const LATEST_MS = 10_000
 

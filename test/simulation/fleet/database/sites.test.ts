@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import type { ActiveSession } from '../../../../src/backend/sessions/session.ts'
-import { bucketFor } from '../../../../src/backend/storage/cassandra/sessions/active-list.ts'
-import { derivedTimestampUs } from '../../../../src/backend/storage/cassandra/sessions/derived-rows.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { HEALTHY_DATABASE } from '../../../support/simulation/fleet/database/faults.ts'
-import { ALL_REPLICAS } from '../../../support/simulation/fleet/database/sites.ts'
-import { repositoryOnTables } from '../../../support/simulation/fleet/database/repository-on-tables.ts'
+import type { ActiveSession } from '#src/backend/sessions/session.ts'
+import { bucketFor } from '#src/backend/storage/cassandra/sessions/active-list.ts'
+import { derivedTimestampUs } from '#src/backend/storage/cassandra/sessions/derived-rows.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { HEALTHY_DATABASE } from '#support/simulation/fleet/database/faults.ts'
+import { ALL_REPLICAS } from '#support/simulation/fleet/database/sites.ts'
+import { repositoryOnTables } from '#support/simulation/fleet/database/repository-on-tables.ts'
 
 const ID = '11111111-1111-4111-8111-111111111111'
 const YEAR_MS = 365 * 24 * 3_600_000

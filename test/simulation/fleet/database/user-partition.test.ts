@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import type { ActiveSession } from '../../../../src/backend/sessions/session.ts'
-import { type Decision, EMPTY_SLOT } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
-import { ALL_REPLICAS } from '../../../support/simulation/fleet/database/sites.ts'
-import { nowhere, UserPartition } from '../../../support/simulation/fleet/database/user-partition.ts'
+import type { ActiveSession } from '#src/backend/sessions/session.ts'
+import { type Decision, EMPTY_SLOT } from '#src/backend/storage/cassandra/sessions/table-port.ts'
+import { ALL_REPLICAS } from '#support/simulation/fleet/database/sites.ts'
+import { nowhere, UserPartition } from '#support/simulation/fleet/database/user-partition.ts'
 
 const everywhere = (atMs: number) => ALL_REPLICAS.map(() => atMs)
 const QUORUM = [0, 1, 3, 4, 6]

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { DEFAULT_SESSION_SETTINGS, type Session } from '../../../../src/backend/sessions/session.ts'
-import { checkHistory } from '../../../support/simulation/fleet/history/check-history.ts'
-import type { StoredSession } from '../../../support/simulation/fleet/history/deletions.ts'
-import { LiveHistory } from '../../../support/simulation/fleet/history/feeds.ts'
-import { History, type Input, type Output } from '../../../support/simulation/fleet/history/history.ts'
+import { DEFAULT_SESSION_SETTINGS, type Session } from '#src/backend/sessions/session.ts'
+import { checkHistory } from '#support/simulation/fleet/history/check-history.ts'
+import type { StoredSession } from '#support/simulation/fleet/history/deletions.ts'
+import { LiveHistory } from '#support/simulation/fleet/history/feeds.ts'
+import { History, type Input, type Output } from '#support/simulation/fleet/history/history.ts'
 
 type Step = readonly [startedMs: number, endedMs: number, input: Input, output: Output]
 

@@ -1,14 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
-import { checkHistory } from '../../../support/simulation/fleet/history/check-history.ts'
+import { checkHistory } from '#support/simulation/fleet/history/check-history.ts'
 import {
   type Feed,
   LiveHistory,
   type ScoreDeletion,
   type SentScore,
-} from '../../../support/simulation/fleet/history/feeds.ts'
-import type { Tolerance } from '../../../support/simulation/fleet/history/history.ts'
-import type { HistoryDeps } from '../../../support/simulation/fleet/history/history-index.ts'
-import type { Session } from '../../../../src/backend/sessions/session.ts'
+} from '#support/simulation/fleet/history/feeds.ts'
+import type { Tolerance } from '#support/simulation/fleet/history/history.ts'
+import type { HistoryDeps } from '#support/simulation/fleet/history/history-index.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
 
 const TTL_MS = 10_000
 const LATE_MS = 60_000

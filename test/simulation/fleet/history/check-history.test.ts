@@ -1,18 +1,18 @@
 import { describe, expect, it } from '@jest/globals'
-import { checkHistory } from '../../../support/simulation/fleet/history/check-history.ts'
-import { LiveHistory } from '../../../support/simulation/fleet/history/feeds.ts'
+import { checkHistory } from '#support/simulation/fleet/history/check-history.ts'
+import { LiveHistory } from '#support/simulation/fleet/history/feeds.ts'
 import {
   type Tolerance,
   type Input,
   History,
   type ObservedSession,
   type Output,
-} from '../../../support/simulation/fleet/history/history.ts'
+} from '#support/simulation/fleet/history/history.ts'
 import {
   DEFAULT_SESSION_SETTINGS,
   type Session,
   type SessionSettings,
-} from '../../../../src/backend/sessions/session.ts'
+} from '#src/backend/sessions/session.ts'
 
 const EXACT: Tolerance = {
   skewMs: 0,

@@ -1,6 +1,6 @@
 import { expect } from '@jest/globals'
-import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import type { Session } from '../../../../src/backend/sessions/session.ts'
+import type { SessionStore } from '#src/backend/sessions/ports.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
 import { inTime, TIMEOUT_MS } from '../keyspaces.ts'
 import { type Entry, violations } from './history.ts'
 

@@ -1,5 +1,5 @@
-import type { OperatingError } from '../../../../src/base/errors.ts'
-import type { Session } from '../../../../src/backend/sessions/session.ts'
+import type { OperatingError } from '#src/base/errors.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
 
 export type CallResult =
   | {

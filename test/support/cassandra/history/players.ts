@@ -1,8 +1,8 @@
-import { OperatingError } from '../../../../src/base/errors.ts'
-import { integerBelow, type RandomStream } from '../../../../src/base/rng.ts'
-import type { Deadline, Runtime } from '../../../../src/base/runtime-port.ts'
-import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import type { Session } from '../../../../src/backend/sessions/session.ts'
+import { OperatingError } from '#src/base/errors.ts'
+import { integerBelow, type RandomStream } from '#src/base/rng.ts'
+import type { Deadline, Runtime } from '#src/base/runtime-port.ts'
+import type { SessionStore } from '#src/backend/sessions/ports.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
 import { inTime } from '../keyspaces.ts'
 import type { CallResult, Entry } from './history.ts'
 

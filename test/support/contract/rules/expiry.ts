@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { DEFAULT_POLICY } from '../../../../src/backend/sessions/ports.ts'
+import { DEFAULT_POLICY } from '#src/backend/sessions/ports.ts'
 import { type OpenStores, type Servers, useServers } from '../contract-servers.ts'
 import { times } from './parallel.ts'
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
-import type { Session } from '../../../../src/backend/sessions/session.ts'
+import type { ListPosition } from '#src/backend/sessions/ports.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
 import { readAllPages, type Servers } from '../contract-servers.ts'
 
 const HOUR_MS = 3_600_000

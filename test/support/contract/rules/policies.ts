@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { ActiveSessionExistsError } from '../../../../src/backend/sessions/errors.ts'
-import type { Session, SessionPolicy } from '../../../../src/backend/sessions/session.ts'
+import { ActiveSessionExistsError } from '#src/backend/sessions/errors.ts'
+import type { Session, SessionPolicy } from '#src/backend/sessions/session.ts'
 import { type OpenStores, useServers } from '../contract-servers.ts'
 import { bulkErasureRules, restartAfterErasureRules } from './deletions.ts'
 import { settled, times } from './parallel.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { between, integerBelow } from '../../../../src/base/rng.ts'
+import { between, integerBelow } from '#src/base/rng.ts'
 import type { Servers } from '../contract-servers.ts'
 import { times } from './parallel.ts'
 

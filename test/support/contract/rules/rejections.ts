@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Deadline } from '../../../../src/base/runtime-port.ts'
-import { OperatingError } from '../../../../src/base/errors.ts'
-import type { StartCommand } from '../../../../src/backend/sessions/decide.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
+import type { Deadline } from '#src/base/runtime-port.ts'
+import { OperatingError } from '#src/base/errors.ts'
+import type { StartCommand } from '#src/backend/sessions/decide.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import type { SessionStore } from '#src/backend/sessions/ports.ts'
 import type { Servers } from '../contract-servers.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { MAX_RELOCATIONS_KEPT, type Session } from '../../../../src/backend/sessions/session.ts'
+import { MAX_RELOCATIONS_KEPT, type Session } from '#src/backend/sessions/session.ts'
 import { type OpenStores, type Servers, useServers } from '../contract-servers.ts'
 import { times } from './parallel.ts'
 

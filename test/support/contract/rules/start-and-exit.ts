@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { RegionFullError, SessionIdTakenError } from '../../../../src/backend/sessions/errors.ts'
+import { RegionFullError, SessionIdTakenError } from '#src/backend/sessions/errors.ts'
 import type { Servers } from '../contract-servers.ts'
 
 export function startAndExitRules(servers: () => Servers): void {

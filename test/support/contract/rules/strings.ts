@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { MAX_USER_ID_LENGTH } from '../../../../src/backend/sessions/session.ts'
+import { MAX_USER_ID_LENGTH } from '#src/backend/sessions/session.ts'
 import type { Servers } from '../contract-servers.ts'
 
 /**

@@ -1,9 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import type { ActiveSession } from '../../../../src/backend/sessions/session.ts'
-import {
-  type AuthorityRow,
-  EMPTY_SLOT,
-} from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import type { ActiveSession } from '#src/backend/sessions/session.ts'
+import { type AuthorityRow, EMPTY_SLOT } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import { endedRow, type Tables } from './tables.ts'
 
 type ActiveRow = AuthorityRow & { session: ActiveSession }

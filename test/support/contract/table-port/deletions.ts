@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
-import type { ActiveSession } from '../../../../src/backend/sessions/session.ts'
+import type { ActiveSession } from '#src/backend/sessions/session.ts'
 import {
   type AuthorityRow,
   EMPTY_SLOT,
   INSERT_TIMESTAMP_US,
   type PlainWrite,
   type RowDeletion,
-} from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+} from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import { endedRow, type Tables } from './tables.ts'
 
 export function deletionRules({ call, newSession, newOperation }: Tables): void {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
-import type { ActiveSession } from '../../../../src/backend/sessions/session.ts'
-import { bucketFor } from '../../../../src/backend/storage/cassandra/sessions/active-list.ts'
-import type { Bucket, PlainWrite } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import type { ListPosition } from '#src/backend/sessions/ports.ts'
+import type { ActiveSession } from '#src/backend/sessions/session.ts'
+import { bucketFor } from '#src/backend/storage/cassandra/sessions/active-list.ts'
+import type { Bucket, PlainWrite } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import { ended, type Tables } from './tables.ts'
 
 function positions(sessions: readonly ListPosition[]): ListPosition[] {

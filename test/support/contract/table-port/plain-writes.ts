@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { INSERT_TIMESTAMP_US } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import { INSERT_TIMESTAMP_US } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import { ended, endedRow, type Tables } from './tables.ts'
 
 export function plainWriteRules({ call, newSession, newOperation }: Tables): void {

@@ -1,8 +1,5 @@
-import type { ActiveSession, EndedSession } from '../../../../src/backend/sessions/session.ts'
-import type {
-  AuthorityRow,
-  TablePort,
-} from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import type { ActiveSession, EndedSession } from '#src/backend/sessions/session.ts'
+import type { AuthorityRow, TablePort } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 
 /** What an implementation provides to the contract tests. Its tables must have no injected faults. */
 export interface TablesUnderTest {

@@ -1,5 +1,5 @@
-import type { Validity, Verdict } from '../../../../src/lab/maelstrom/bench/checkers/verdict.ts'
-import type { History, Operation, Outcome } from '../../../../src/lab/maelstrom/bench/history.ts'
+import type { Validity, Verdict } from '#src/lab/maelstrom/bench/checkers/verdict.ts'
+import type { History, Operation, Outcome } from '#src/lab/maelstrom/bench/history.ts'
 
 /** An example history, with both its expected verdict and the verdict that the checker returned. */
 export interface CheckedExample {

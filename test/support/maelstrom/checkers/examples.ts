@@ -1,4 +1,4 @@
-import { formatValidity } from '../../../../src/lab/maelstrom/bench/report/run-text.ts'
+import { formatValidity } from '#src/lab/maelstrom/bench/report/run-text.ts'
 import type { CheckedExample } from './example.ts'
 import { kafkaExamples } from './kafka-examples.ts'
 import { simpleExamples } from './simple-examples.ts'

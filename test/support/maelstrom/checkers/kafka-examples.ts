@@ -1,6 +1,6 @@
-import { checkKafka } from '../../../../src/lab/maelstrom/bench/checkers/kafka.ts'
-import { checkCommits, type CommitEvent } from '../../../../src/lab/maelstrom/bench/checkers/kafka-commits.ts'
-import type { KafkaOperation, Pair } from '../../../../src/lab/maelstrom/bench/checkers/kafka-history.ts'
+import { checkKafka } from '#src/lab/maelstrom/bench/checkers/kafka.ts'
+import { checkCommits, type CommitEvent } from '#src/lab/maelstrom/bench/checkers/kafka-commits.ts'
+import type { KafkaOperation, Pair } from '#src/lab/maelstrom/bench/checkers/kafka-history.ts'
 import {
   checkHistories,
   type CheckedExample,

@@ -2,12 +2,8 @@ import {
   type Availability,
   checkAvailability,
   checkStats,
-} from '../../../../src/lab/maelstrom/bench/checkers/general.ts'
-import {
-  checkSet,
-  type SetOperation,
-  type SetVerdict,
-} from '../../../../src/lab/maelstrom/bench/checkers/set.ts'
+} from '#src/lab/maelstrom/bench/checkers/general.ts'
+import { checkSet, type SetOperation, type SetVerdict } from '#src/lab/maelstrom/bench/checkers/set.ts'
 import {
   checkCounter,
   checkEcho,
@@ -15,9 +11,9 @@ import {
   type CounterOperation,
   type EchoOperation,
   type GenerateOperation,
-} from '../../../../src/lab/maelstrom/bench/checkers/simple.ts'
-import type { Verdict } from '../../../../src/lab/maelstrom/bench/checkers/verdict.ts'
-import type { History, Operation } from '../../../../src/lab/maelstrom/bench/history.ts'
+} from '#src/lab/maelstrom/bench/checkers/simple.ts'
+import type { Verdict } from '#src/lab/maelstrom/bench/checkers/verdict.ts'
+import type { History, Operation } from '#src/lab/maelstrom/bench/history.ts'
 import {
   checkHistories,
   type CheckedExample,

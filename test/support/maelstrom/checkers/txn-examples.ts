@@ -1,9 +1,6 @@
-import { checkTxn, type ConsistencyModel } from '../../../../src/lab/maelstrom/bench/checkers/txn.ts'
-import type {
-  MicroOperation,
-  TxnOperation,
-} from '../../../../src/lab/maelstrom/bench/checkers/txn-history.ts'
-import type { History } from '../../../../src/lab/maelstrom/bench/history.ts'
+import { checkTxn, type ConsistencyModel } from '#src/lab/maelstrom/bench/checkers/txn.ts'
+import type { MicroOperation, TxnOperation } from '#src/lab/maelstrom/bench/checkers/txn-history.ts'
+import type { History } from '#src/lab/maelstrom/bench/history.ts'
 import {
   checkHistories,
   type CheckedExample,

@@ -1,6 +1,6 @@
-import { errorMessage } from '../../../../src/base/errors.ts'
-import type { IncomingResponse } from '../../../../src/backend/regions/ports.ts'
-import { SESSION_STATUSES } from '../../../../src/backend/sessions/session.ts'
+import { errorMessage } from '#src/base/errors.ts'
+import type { IncomingResponse } from '#src/backend/regions/ports.ts'
+import { SESSION_STATUSES } from '#src/backend/sessions/session.ts'
 import type { Input, Output, ObservedSession } from './history/history.ts'
 
 /** An HTTP request from a game client. */

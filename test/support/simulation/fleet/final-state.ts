@@ -3,10 +3,10 @@ import {
   type Relocation,
   type Session,
   type SessionSettings,
-} from '../../../../src/backend/sessions/session.ts'
-import { bucketFor } from '../../../../src/backend/storage/cassandra/sessions/active-list.ts'
-import { EPOCH_MS } from '../../../../src/lab/simulator/world/scheduler.ts'
-import type { Violation } from '../../../../src/lab/simulator/world/trace.ts'
+} from '#src/backend/sessions/session.ts'
+import { bucketFor } from '#src/backend/storage/cassandra/sessions/active-list.ts'
+import { EPOCH_MS } from '#src/lab/simulator/world/scheduler.ts'
+import type { Violation } from '#src/lab/simulator/world/trace.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
 import type { UserPartition } from './database/user-partition.ts'
 import type { FleetPlan } from './fleet-plan.ts'

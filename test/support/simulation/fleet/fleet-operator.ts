@@ -1,4 +1,4 @@
-import { between, type RandomStream } from '../../../../src/base/rng.ts'
+import { between, type RandomStream } from '#src/base/rng.ts'
 import { FleetClient } from './fleet-client.ts'
 import { pick } from './fleet-plan.ts'
 import type { FleetServer } from './fleet-server.ts'

@@ -1,8 +1,8 @@
-import { between, integerBelow, type RandomStream, seededStream } from '../../../../src/base/rng.ts'
-import { SESSION_POLICIES, type SessionSettings } from '../../../../src/backend/sessions/session.ts'
-import { ROW_TTL_MS } from '../../../../src/backend/matches/ports.ts'
-import { QUEUE_MODES } from '../../../../src/backend/matchmaking/queue.ts'
-import { GOOD_LINKS, type LinkQuality } from '../../../../src/lab/simulator/world/links.ts'
+import { between, integerBelow, type RandomStream, seededStream } from '#src/base/rng.ts'
+import { SESSION_POLICIES, type SessionSettings } from '#src/backend/sessions/session.ts'
+import { ROW_TTL_MS } from '#src/backend/matches/ports.ts'
+import { QUEUE_MODES } from '#src/backend/matchmaking/queue.ts'
+import { GOOD_LINKS, type LinkQuality } from '#src/lab/simulator/world/links.ts'
 import { REQUEST_FAULTS, type RequestFaults } from '../world/sim-network.ts'
 import {
   CRASH_POINTS,

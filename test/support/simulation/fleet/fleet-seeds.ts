@@ -1,6 +1,6 @@
-import { type CheckedSeed, checkSeed, failedSeeds, total } from '../../../../src/lab/simulator/campaign.ts'
+import { type CheckedSeed, checkSeed, failedSeeds, total } from '#src/lab/simulator/campaign.ts'
 import { REQUEST_FAULTS } from '../world/sim-network.ts'
-import { addCounts } from '../../../../src/lab/simulator/world/trace.ts'
+import { addCounts } from '#src/lab/simulator/world/trace.ts'
 import {
   CRASH_POINTS,
   DECISION_FAULTS,

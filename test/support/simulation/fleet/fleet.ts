@@ -1,5 +1,5 @@
 import { RealTimeGuard } from '../world/real-time-guard.ts'
-import type { Counts, Violation } from '../../../../src/lab/simulator/world/trace.ts'
+import type { Counts, Violation } from '#src/lab/simulator/world/trace.ts'
 import { AsyncFleet } from './async/async-fleet.ts'
 import { FIRST_LEASE_MS, lapsedRegions } from './database/sim-registry.ts'
 import { FinalState } from './final-state.ts'

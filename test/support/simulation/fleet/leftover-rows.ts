@@ -1,5 +1,5 @@
-import { markerKey } from '../../../../src/backend/storage/cassandra/deletion/session-deleter.ts'
-import { EPOCH_MS } from '../../../../src/lab/simulator/world/scheduler.ts'
+import { markerKey } from '#src/backend/storage/cassandra/deletion/session-deleter.ts'
+import { EPOCH_MS } from '#src/lab/simulator/world/scheduler.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
 import { ALL_REPLICAS, REQUIRED_REPLICAS } from './database/sites.ts'
 import { findErasures, type StoredSession, type StoredSessions } from './history/deletions.ts'

@@ -1,5 +1,5 @@
-import { between, type RandomStream } from '../../../../src/base/rng.ts'
-import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
+import { between, type RandomStream } from '#src/base/rng.ts'
+import { GOOD_LINKS } from '#src/lab/simulator/world/links.ts'
 import { HEALTHY_DATABASE } from './database/faults.ts'
 import { DATA_CENTERS, type DataCenter } from './database/sites.ts'
 import { pick, type PlannedLoss, type WorldFault } from './fleet-plan.ts'

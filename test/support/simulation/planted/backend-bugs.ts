@@ -1,12 +1,8 @@
-import { RegionUnreachableError } from '../../../../src/backend/regions/errors.ts'
-import { ActiveSessionExistsError } from '../../../../src/backend/sessions/errors.ts'
-import type { ActiveSession, SessionSettings } from '../../../../src/backend/sessions/session.ts'
-import type {
-  Decision,
-  PlainWrite,
-  TablePort,
-} from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
+import { RegionUnreachableError } from '#src/backend/regions/errors.ts'
+import { ActiveSessionExistsError } from '#src/backend/sessions/errors.ts'
+import type { ActiveSession, SessionSettings } from '#src/backend/sessions/session.ts'
+import type { Decision, PlainWrite, TablePort } from '#src/backend/storage/cassandra/sessions/table-port.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'

@@ -1,4 +1,4 @@
-import { isRunningWithRules, type Match } from '../../../../src/backend/matches/match.ts'
+import { isRunningWithRules, type Match } from '#src/backend/matches/match.ts'
 import { deadlinePlan } from '../fleet/turns/deadline-fleet.ts'
 import { turnsPlan } from '../fleet/turns/turn-fleet.ts'
 import { matchBug, onWrite } from './match-bugs.ts'

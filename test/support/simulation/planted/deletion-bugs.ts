@@ -1,4 +1,4 @@
-import type { DeletionPort } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import type { DeletionPort } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage } from '../fleet/fleet-server.ts'
 import type { SimTables } from '../fleet/database/sim-tables.ts'

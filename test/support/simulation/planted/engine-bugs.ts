@@ -1,8 +1,8 @@
-import type { MeshRule } from '../../../../src/lab/simulator/cluster/checks.ts'
-import type { Engine } from '../../../../src/mesh/engine/engine.ts'
-import type { Effect, Input, MeshEvent } from '../../../../src/mesh/engine/port.ts'
-import { decodeFrame, encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import { type MemberRow, type Message, NEWEST_VERSION } from '../../../../src/mesh/wire/messages.ts'
+import type { MeshRule } from '#src/lab/simulator/cluster/checks.ts'
+import type { Engine } from '#src/mesh/engine/engine.ts'
+import type { Effect, Input, MeshEvent } from '#src/mesh/engine/port.ts'
+import { decodeFrame, encodeFrame } from '#src/mesh/wire/frame.ts'
+import { type MemberRow, type Message, NEWEST_VERSION } from '#src/mesh/wire/messages.ts'
 import type { EngineSabotage } from './sabotaged-mesh.ts'
 
 export interface EngineBug {

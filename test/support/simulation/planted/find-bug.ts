@@ -1,4 +1,4 @@
-import { type CheckedSeed, checkSeed, type SeedRange } from '../../../../src/lab/simulator/campaign.ts'
+import { type CheckedSeed, checkSeed, type SeedRange } from '#src/lab/simulator/campaign.ts'
 import { isMatchSeed } from '../fleet/fleet-plan.ts'
 import { checkFleetSeed } from '../fleet/fleet-seeds.ts'
 import type { EngineBug } from './engine-bugs.ts'

@@ -1,4 +1,4 @@
-import type { ClientSocket } from '../../../../src/platform/http/sockets.ts'
+import type { ClientSocket } from '#src/platform/http/sockets.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { SimHttpServer } from '../world/sim-http.ts'
 import { FEW_CLIENTS, type PlantedBug, RACING_CLIENTS, withMethods } from './planted-bug.ts'

@@ -1,4 +1,4 @@
-import type { LogEntry, Match } from '../../../../src/backend/matches/match.ts'
+import type { LogEntry, Match } from '#src/backend/matches/match.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import { LOG_PLAN } from '../fleet/log/log-fleet.ts'
 import { matchBug, onWrite } from './match-bugs.ts'

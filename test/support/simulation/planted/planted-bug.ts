@@ -2,8 +2,8 @@ import type {
   Decision,
   DecisionOutcome,
   TablePort,
-} from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
-import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
+} from '#src/backend/storage/cassandra/sessions/table-port.ts'
+import { GOOD_LINKS } from '#src/lab/simulator/world/links.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { SimTables } from '../fleet/database/sim-tables.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'

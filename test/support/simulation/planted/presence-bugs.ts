@@ -1,4 +1,4 @@
-import type { Match, Member } from '../../../../src/backend/matches/match.ts'
+import type { Match, Member } from '#src/backend/matches/match.ts'
 import { presencePlan } from '../fleet/turns/presence-fleet.ts'
 import { matchBug, onWrite } from './match-bugs.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'

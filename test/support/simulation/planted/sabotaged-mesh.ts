@@ -1,8 +1,8 @@
-import { drawExtendedPlan } from '../../../../src/lab/simulator/cluster/chaos/chaos-plan.ts'
-import { type ChaosReport, runChaos } from '../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
-import { ClusterWorld } from '../../../../src/lab/simulator/cluster/cluster-world.ts'
-import type { EngineConfig } from '../../../../src/mesh/engine/config.ts'
-import type { Engine } from '../../../../src/mesh/engine/engine.ts'
+import { drawExtendedPlan } from '#src/lab/simulator/cluster/chaos/chaos-plan.ts'
+import { type ChaosReport, runChaos } from '#src/lab/simulator/cluster/chaos/run-chaos.ts'
+import { ClusterWorld } from '#src/lab/simulator/cluster/cluster-world.ts'
+import type { EngineConfig } from '#src/mesh/engine/config.ts'
+import type { Engine } from '#src/mesh/engine/engine.ts'
 
 /** A larger mesh costs much more, and no bug needs one. */
 const MAX_NODES = 6

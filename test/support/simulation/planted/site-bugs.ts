@@ -1,7 +1,7 @@
-import type { ReadLevel } from '../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import type { ReadLevel } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
-import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
+import { GOOD_LINKS } from '#src/lab/simulator/world/links.ts'
 import { onTables, type PlantedBug } from './planted-bug.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { isRunningWithRules, type Match, type PendingTask } from '../../../../src/backend/matches/match.ts'
+import { isRunningWithRules, type Match, type PendingTask } from '#src/backend/matches/match.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage } from '../fleet/fleet-server.ts'

@@ -1,4 +1,4 @@
-import { EPOCH_MS, type Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
+import { EPOCH_MS, type Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 
 /** A machine's wall clock, with an offset and a drift. A fault can make the clock jump. */
 export class SimClock {

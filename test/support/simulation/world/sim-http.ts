@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events'
 import { IncomingMessage, type RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { AcceptWebSocket } from '../../../../src/backend/api/ports.ts'
-import type { AcceptSocket } from '../../../../src/platform/http/sockets.ts'
+import type { AcceptWebSocket } from '#src/backend/api/ports.ts'
+import type { AcceptSocket } from '#src/platform/http/sockets.ts'
 
 /** The interface that the virtual network uses to call an HTTP server. */
 export interface SimHttpServer {

@@ -1,15 +1,11 @@
-import type { RandomStream } from '../../../../src/base/rng.ts'
-import { RegionUnreachableError } from '../../../../src/backend/regions/errors.ts'
-import type {
-  IncomingResponse,
-  OutgoingRequest,
-  RegionClient,
-} from '../../../../src/backend/regions/ports.ts'
-import type { Links } from '../../../../src/lab/simulator/world/links.ts'
-import type { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
+import type { RandomStream } from '#src/base/rng.ts'
+import { RegionUnreachableError } from '#src/backend/regions/errors.ts'
+import type { IncomingResponse, OutgoingRequest, RegionClient } from '#src/backend/regions/ports.ts'
+import type { Links } from '#src/lab/simulator/world/links.ts'
+import type { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 import type { SimHttpServer, SimResponse } from './sim-http.ts'
 import type { SimProcess } from './sim-process.ts'
-import type { Tally, Trace } from '../../../../src/lab/simulator/world/trace.ts'
+import type { Tally, Trace } from '#src/lab/simulator/world/trace.ts'
 
 /** Faults that affect a single request, in addition to link faults. */
 export const REQUEST_FAULTS = [

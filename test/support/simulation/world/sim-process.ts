@@ -1,8 +1,8 @@
 import { v4 } from 'uuid'
-import { integerBelow, type RandomStream, seededStream } from '../../../../src/base/rng.ts'
-import { type SetTimer, Deadline, type Runtime, sleep } from '../../../../src/base/runtime-port.ts'
-import { SteadyClock } from '../../../../src/base/steady-clock.ts'
-import type { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
+import { integerBelow, type RandomStream, seededStream } from '#src/base/rng.ts'
+import { type SetTimer, Deadline, type Runtime, sleep } from '#src/base/runtime-port.ts'
+import { SteadyClock } from '#src/base/steady-clock.ts'
+import type { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 import type { SimClock } from './sim-clock.ts'
 
 /**

@@ -1,7 +1,7 @@
-import type { RandomStream } from '../../../../src/base/rng.ts'
-import type { SocketListener } from '../../../../src/platform/http/sockets.ts'
-import type { Links } from '../../../../src/lab/simulator/world/links.ts'
-import type { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
+import type { RandomStream } from '#src/base/rng.ts'
+import type { SocketListener } from '#src/platform/http/sockets.ts'
+import type { Links } from '#src/lab/simulator/world/links.ts'
+import type { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 import type { Server, SimNetwork } from './sim-network.ts'
 import type { SimProcess } from './sim-process.ts'
 

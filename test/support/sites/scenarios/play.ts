@@ -1,6 +1,6 @@
-import type { ExitResult, SessionStore } from '../../../../src/backend/sessions/ports.ts'
-import type { StartResult } from '../../../../src/backend/sessions/decide.ts'
-import type { Session } from '../../../../src/backend/sessions/session.ts'
+import type { ExitResult, SessionStore } from '#src/backend/sessions/ports.ts'
+import type { StartResult } from '#src/backend/sessions/decide.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
 import { inTime, runtime, TIMEOUT_MS } from '../../cassandra/keyspaces.ts'
 
 const CONCURRENCY = 20

@@ -1,12 +1,12 @@
 import type cassandra from 'cassandra-driver'
 import { afterAll, beforeAll } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import type { SessionStore } from '../../../../src/backend/sessions/ports.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { SessionStore } from '#src/backend/sessions/ports.ts'
 import {
   openCassandraSessionStore,
   updateCassandraSettings,
-} from '../../../../src/backend/storage/cassandra/open-session-store.ts'
-import type { CassandraOptions } from '../../../../src/backend/storage/cassandra/options.ts'
+} from '#src/backend/storage/cassandra/open-session-store.ts'
+import type { CassandraOptions } from '#src/backend/storage/cassandra/options.ts'
 import { noStoreEvents } from '../../no-events.ts'
 import { SITES } from '../addresses.ts'
 import { REALISTIC_ROUND_TRIPS, uniformRoundTrips } from '../network.ts'

@@ -1,12 +1,12 @@
 import { METHODS } from 'node:http'
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { problemDocument } from '../../../../src/backend/schemas/problem.ts'
-import { createApp } from '../../../../src/backend/app.ts'
-import { serveInMemory, type SimRequest } from '../../../support/simulation/world/sim-http.ts'
-import { prepareRequest } from '../../../../src/platform/http/prepare-request.ts'
-import { anyString } from '../../../support/any-string.ts'
-import { FakeDeps, httpRuntime, JSON_HEADERS } from '../../../support/backend/api-fixture.ts'
+import { problemDocument } from '#src/backend/schemas/problem.ts'
+import { createApp } from '#src/backend/app.ts'
+import { serveInMemory, type SimRequest } from '#support/simulation/world/sim-http.ts'
+import { prepareRequest } from '#src/platform/http/prepare-request.ts'
+import { anyString } from '#support/any-string.ts'
+import { FakeDeps, httpRuntime, JSON_HEADERS } from '#support/backend/api-fixture.ts'
 
 const app = createApp(new FakeDeps().appDeps(httpRuntime().runtime))
 /** Runs without sockets, because no HTTP client would send most of these requests. */

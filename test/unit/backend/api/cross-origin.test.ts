@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { get, JSON_HEADERS, post } from '../../../support/backend/api-fixture.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
+import { clusterCredentials } from '#support/cluster-credentials.ts'
+import { get, JSON_HEADERS, post } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
 
 const open = newMain({ allowedHosts: ['game.example'] })
 const closed = newMain({}, 'the secret of the login service 01')

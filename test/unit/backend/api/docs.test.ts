@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { fixture, get } from '../../../support/backend/api-fixture.ts'
+import { fixture, get } from '#support/backend/api-fixture.ts'
 import { expectSelfContained } from './pages.ts'
 
 const { app } = fixture()

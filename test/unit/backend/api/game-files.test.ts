@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { createApp } from '../../../../src/backend/app.ts'
-import { RequestRejectedError } from '../../../../src/platform/http/problems.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
+import { createApp } from '#src/backend/app.ts'
+import { RequestRejectedError } from '#src/platform/http/problems.ts'
+import { newMain } from '#support/backend/composed-main.ts'
 import { findProblems, loaded } from '../config/support.ts'
-import { get } from '../../../support/backend/api-fixture.ts'
+import { get } from '#support/backend/api-fixture.ts'
 
 const project = mkdtempSync(join(tmpdir(), 'gamemesh-game-'))
 const gameDir = join(project, 'dist')

@@ -1,6 +1,6 @@
 import { expect, it, jest } from '@jest/globals'
-import { RequestRejectedError } from '../../../../src/platform/http/problems.ts'
-import { ALICE, guestToken, matchServer } from '../../../support/backend/match-fixture.ts'
+import { RequestRejectedError } from '#src/platform/http/problems.ts'
+import { ALICE, guestToken, matchServer } from '#support/backend/match-fixture.ts'
 
 const ANN = guestToken('ann')
 const TICKET = '/game/players/ann/ticket'

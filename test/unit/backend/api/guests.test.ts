@@ -1,14 +1,14 @@
 import type { ClientRequest } from 'node:http'
 import { describe, expect, it } from '@jest/globals'
 import supertest from 'supertest'
-import { joinToken, serverToken } from '../../../../src/backend/matches/hosting/tokens.ts'
-import { RequestRejectedError } from '../../../../src/platform/http/problems.ts'
-import { eventually } from '../../../support/eventually.ts'
-import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
-import { bearer, type Fixture, fixture, JSON_HEADERS, post } from '../../../support/backend/api-fixture.ts'
+import { joinToken, serverToken } from '#src/backend/matches/hosting/tokens.ts'
+import { RequestRejectedError } from '#src/platform/http/problems.ts'
+import { eventually } from '#support/eventually.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
+import { bearer, type Fixture, fixture, JSON_HEADERS, post } from '#support/backend/api-fixture.ts'
 import { guestServer, KEY, OTHER_KEY } from './guest-fixture.ts'
-import { ALICE, GAME_SERVER, OPERATOR, playerToken } from '../../../support/backend/match-fixture.ts'
-import { chargeNetwork } from '../../../support/backend/rate-limits.ts'
+import { ALICE, GAME_SERVER, OPERATOR, playerToken } from '#support/backend/match-fixture.ts'
+import { chargeNetwork } from '#support/backend/rate-limits.ts'
 
 const logIn = ({ app }: Fixture, token?: string) => supertest(app).post('/game/guests').set(bearer(token))
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { fixture, get } from '../../../support/backend/api-fixture.ts'
+import { fixture, get } from '#support/backend/api-fixture.ts'
 
 describe('GET /health', () => {
   it('[HTTP-28] responds with exactly {"status":"ok"}, even if the store is down', async () => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { PROBLEM_TYPE } from '../../../../src/platform/http/headers.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { Client } from '../../../support/backend/feeds-fixture.ts'
-import { get, post, SESSION_ID, upgrade } from '../../../support/backend/api-fixture.ts'
+import { PROBLEM_TYPE } from '#src/platform/http/headers.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { Client } from '#support/backend/feeds-fixture.ts'
+import { get, post, SESSION_ID, upgrade } from '#support/backend/api-fixture.ts'
 
 const livePath = (sessionId: string) => `/game/sessions/${sessionId}/live`
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { matchResponse, ticketResponse } from '../../../../src/backend/schemas/match.ts'
-import { ALICE, BOB, MALLORY, matchServer, OPERATOR, READER } from '../../../support/backend/match-fixture.ts'
+import { matchResponse, ticketResponse } from '#src/backend/schemas/match.ts'
+import { ALICE, BOB, MALLORY, matchServer, OPERATOR, READER } from '#support/backend/match-fixture.ts'
 
 const ticket = (userId: string) => `PUT /game/players/${userId}/ticket`
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Match } from '../../../../src/backend/matches/match.ts'
-import { hasSameDetails, matchDetailsView } from '../../../../src/backend/schemas/match-views.ts'
-import { createCluster } from '../../../support/backend/match-cluster.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import * as rules from '../../../support/secret-rules.ts'
+import type { Match } from '#src/backend/matches/match.ts'
+import { hasSameDetails, matchDetailsView } from '#src/backend/schemas/match-views.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
+import { directRules } from '#support/direct-rules.ts'
+import * as rules from '#support/secret-rules.ts'
 
 /** Returns the rows of a private match before and after a move. */
 async function playMove() {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { logPageResponse, matchListResponse, matchResponse } from '../../../../src/backend/schemas/match.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { testQueues } from '../../../support/memory-matches.ts'
-import { requestContext } from '../../../support/request-context.ts'
+import { logPageResponse, matchListResponse, matchResponse } from '#src/backend/schemas/match.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { testQueues } from '#support/memory-matches.ts'
+import { requestContext } from '#support/request-context.ts'
 import { entryOf, LOG_RULES } from '../matches/log/fixture.ts'
 import { times } from '../matches/writes/slow-store.ts'
 import {
@@ -13,7 +13,7 @@ import {
   matchServer,
   OPERATOR,
   READER,
-} from '../../../support/backend/match-fixture.ts'
+} from '#support/backend/match-fixture.ts'
 
 const LOG = [
   { data: 'played' },

@@ -1,8 +1,8 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { matchResponse } from '../../../../src/backend/schemas/match.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { testQueues } from '../../../support/memory-matches.ts'
-import * as secretRules from '../../../support/secret-rules.ts'
+import { matchResponse } from '#src/backend/schemas/match.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { testQueues } from '#support/memory-matches.ts'
+import * as secretRules from '#support/secret-rules.ts'
 import {
   ALICE,
   BOB,
@@ -11,7 +11,7 @@ import {
   matchServer,
   OPERATOR,
   READER,
-} from '../../../support/backend/match-fixture.ts'
+} from '#support/backend/match-fixture.ts'
 
 const serverWithView = (view: typeof secretRules.view) =>
   matchServer('protected', { queues: testQueues({ rules: directRules({ ...secretRules, view }) }) })

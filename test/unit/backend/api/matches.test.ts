@@ -4,10 +4,10 @@ import {
   matchListResponse,
   matchResponse,
   stateProblem,
-} from '../../../../src/backend/schemas/match.ts'
-import { serverToken } from '../../../../src/backend/matches/hosting/tokens.ts'
-import { parseWithEscapedKeys } from '../../../../src/base/exact-json.ts'
-import { httpRuntime, SESSION_ID } from '../../../support/backend/api-fixture.ts'
+} from '#src/backend/schemas/match.ts'
+import { serverToken } from '#src/backend/matches/hosting/tokens.ts'
+import { parseWithEscapedKeys } from '#src/base/exact-json.ts'
+import { httpRuntime, SESSION_ID } from '#support/backend/api-fixture.ts'
 import {
   ALICE,
   BOB,
@@ -16,7 +16,7 @@ import {
   matchServer,
   OPERATOR,
   READER,
-} from '../../../support/backend/match-fixture.ts'
+} from '#support/backend/match-fixture.ts'
 
 /** A string that is exactly 16 KiB as JSON in UTF-8. */
 const LARGEST_STATE = 'é'.repeat(8_191)

@@ -1,9 +1,9 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { createApp } from '../../../../src/backend/app.ts'
-import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { fixture, get, post, SESSION_ID } from '../../../support/backend/api-fixture.ts'
+import { createApp } from '#src/backend/app.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { fixture, get, post, SESSION_ID } from '#support/backend/api-fixture.ts'
 
 describe('GET /metrics', () => {
   it('responds with the text and the content type of the metrics source', async () => {

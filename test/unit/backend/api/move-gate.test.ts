@@ -1,8 +1,8 @@
 import { expect, it } from '@jest/globals'
-import { MoveGate } from '../../../../src/backend/api/handlers/move-gate.ts'
-import type { Priority } from '../../../../src/base/runtime-port.ts'
-import type { Caller } from '../../../../src/platform/http/callers.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { MoveGate } from '#src/backend/api/handlers/move-gate.ts'
+import type { Priority } from '#src/base/runtime-port.ts'
+import type { Caller } from '#src/platform/http/callers.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const BACKLOG_MS = 2_000
 

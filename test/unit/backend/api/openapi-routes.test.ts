@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { Express, Router } from 'express'
-import { registerRequest } from '../../../../src/backend/schemas/region.ts'
-import { userId } from '../../../../src/backend/schemas/session.ts'
-import { PROBLEM_KINDS } from '../../../../src/platform/http/problems.ts'
-import { fixture, get, post } from '../../../support/backend/api-fixture.ts'
+import { registerRequest } from '#src/backend/schemas/region.ts'
+import { userId } from '#src/backend/schemas/session.ts'
+import { PROBLEM_KINDS } from '#src/platform/http/problems.ts'
+import { fixture, get, post } from '#support/backend/api-fixture.ts'
 
 interface Operation {
   readonly operationId: string

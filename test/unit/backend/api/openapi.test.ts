@@ -2,15 +2,8 @@ import { beforeEach, describe, expect, it } from '@jest/globals'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { Response } from 'supertest'
-import { isRegionName } from '../../../../src/backend/regions/region.ts'
-import {
-  EXPIRED_ID,
-  fixture,
-  type Fixture,
-  get,
-  post,
-  SESSION_ID,
-} from '../../../support/backend/api-fixture.ts'
+import { isRegionName } from '#src/backend/regions/region.ts'
+import { EXPIRED_ID, fixture, type Fixture, get, post, SESSION_ID } from '#support/backend/api-fixture.ts'
 
 let main: Fixture
 beforeEach(() => {

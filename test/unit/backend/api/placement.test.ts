@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { fixture, post } from '../../../support/backend/api-fixture.ts'
+import { fixture, post } from '#support/backend/api-fixture.ts'
 
 describe('POST /api/placement/explain', () => {
   const EXPLAIN = '/api/placement/explain'

@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Express } from 'express'
 import request from 'supertest'
-import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
-import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { bearer, get, JSON_HEADERS } from '../../../support/backend/api-fixture.ts'
+import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
+import { clusterCredentials } from '#support/cluster-credentials.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { bearer, get, JSON_HEADERS } from '#support/backend/api-fixture.ts'
 
 const KEY = 'the secret of the login service 01'
 const ANN = bearer(signPlayerToken(KEY, 'ann'))

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { type BeforeTicket, guardTickets } from '../../../../src/backend/hooks.ts'
-import { matchResponse } from '../../../../src/backend/schemas/match.ts'
-import { ALICE, BOB, MALLORY, matchServer, OPERATOR } from '../../../support/backend/match-fixture.ts'
+import { type BeforeTicket, guardTickets } from '#src/backend/hooks.ts'
+import { matchResponse } from '#src/backend/schemas/match.ts'
+import { ALICE, BOB, MALLORY, matchServer, OPERATOR } from '#support/backend/match-fixture.ts'
 
 const HTML = '<img src=x onerror="alert(1)">'
 

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { RegistrationRejectedError } from '../../../../src/backend/regions/errors.ts'
-import { regionServer } from '../../../support/region-server.ts'
-import { fixture, type Fixture, get, post, REQUEST_TIMEOUT_MS } from '../../../support/backend/api-fixture.ts'
+import { RegistrationRejectedError } from '#src/backend/regions/errors.ts'
+import { regionServer } from '#support/region-server.ts'
+import { fixture, type Fixture, get, post, REQUEST_TIMEOUT_MS } from '#support/backend/api-fixture.ts'
 
 const PATH = '/api/regions/register'
 let main: Fixture

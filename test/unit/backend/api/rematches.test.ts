@@ -1,16 +1,9 @@
 import { expect, it, jest } from '@jest/globals'
-import { type BeforeTicket, guardTickets } from '../../../../src/backend/hooks.ts'
-import { ticketResponse } from '../../../../src/backend/schemas/match.ts'
-import type { MatchmakingPorts } from '../../../../src/backend/wiring/matchmaking.ts'
-import { testQueues } from '../../../support/memory-matches.ts'
-import {
-  ALICE,
-  BOB,
-  guestToken,
-  MALLORY,
-  matchServer,
-  OPERATOR,
-} from '../../../support/backend/match-fixture.ts'
+import { type BeforeTicket, guardTickets } from '#src/backend/hooks.ts'
+import { ticketResponse } from '#src/backend/schemas/match.ts'
+import type { MatchmakingPorts } from '#src/backend/wiring/matchmaking.ts'
+import { testQueues } from '#support/memory-matches.ts'
+import { ALICE, BOB, guestToken, MALLORY, matchServer, OPERATOR } from '#support/backend/match-fixture.ts'
 
 const ticketOf = (userId: string) => `PUT /game/players/${userId}/ticket`
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { signPlayerToken } from '../../../../src/backend/auth/player-tokens.ts'
-import type { RegionClient } from '../../../../src/backend/regions/ports.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
+import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
+import type { RegionClient } from '#src/backend/regions/ports.ts'
+import { newMain } from '#support/backend/composed-main.ts'
 import {
   bearer,
   fixture,
@@ -11,7 +11,7 @@ import {
   post,
   SESSION_ID,
   upgrade,
-} from '../../../support/backend/api-fixture.ts'
+} from '#support/backend/api-fixture.ts'
 
 const KEY = 'the secret of the login service 01'
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { regionServer } from '../../../support/region-server.ts'
-import { fixture, get } from '../../../support/backend/api-fixture.ts'
+import { regionServer } from '#support/region-server.ts'
+import { fixture, get } from '#support/backend/api-fixture.ts'
 
 describe('GET /api/servers', () => {
   it.each(['main', 'regional'] as const)('lists the mesh members on a %s server', async (role) => {

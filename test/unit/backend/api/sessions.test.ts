@@ -7,7 +7,7 @@ import {
   get,
   post,
   SESSION_ID,
-} from '../../../support/backend/api-fixture.ts'
+} from '#support/backend/api-fixture.ts'
 
 let main: Fixture
 beforeEach(() => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { OverloadedError } from '../../../../src/base/errors.ts'
-import { fixture, post, REQUEST_TIMEOUT_MS } from '../../../support/backend/api-fixture.ts'
+import { OverloadedError } from '#src/base/errors.ts'
+import { fixture, post, REQUEST_TIMEOUT_MS } from '#support/backend/api-fixture.ts'
 
 const forwarded = (deadlineMs: string) => ({
   'gamemesh-forwarded': 'main',

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { ActiveSessionExistsError } from '../../../../src/backend/sessions/errors.ts'
-import { sessionIdForKey } from '../../../../src/backend/sessions/session.ts'
+import { ActiveSessionExistsError } from '#src/backend/sessions/errors.ts'
+import { sessionIdForKey } from '#src/backend/sessions/session.ts'
 import {
   activeSession,
   endedSession,
@@ -9,7 +9,7 @@ import {
   type Fixture,
   post,
   SESSION_ID,
-} from '../../../support/backend/api-fixture.ts'
+} from '#support/backend/api-fixture.ts'
 
 let main: Fixture
 beforeEach(() => {

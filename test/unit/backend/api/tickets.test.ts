@@ -1,16 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import supertest from 'supertest'
-import { ticketProblem, ticketResponse } from '../../../../src/backend/schemas/match.ts'
-import { type BeforeTicket, guardTickets } from '../../../../src/backend/hooks.ts'
-import { fixture } from '../../../support/backend/api-fixture.ts'
-import {
-  ALICE,
-  BOB,
-  GAME_SERVER,
-  matchServer,
-  OPERATOR,
-  READER,
-} from '../../../support/backend/match-fixture.ts'
+import { ticketProblem, ticketResponse } from '#src/backend/schemas/match.ts'
+import { type BeforeTicket, guardTickets } from '#src/backend/hooks.ts'
+import { fixture } from '#support/backend/api-fixture.ts'
+import { ALICE, BOB, GAME_SERVER, matchServer, OPERATOR, READER } from '#support/backend/match-fixture.ts'
 
 const TICKET = '/game/players/alice/ticket'
 

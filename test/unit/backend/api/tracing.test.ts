@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import type { Span } from '../../../../src/base/tracer-port.ts'
-import { Forwarder } from '../../../../src/backend/forwarding/forwarder.ts'
-import type { RequestTracer } from '../../../../src/platform/http/middleware/request-context.ts'
-import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { regionServer } from '../../../support/region-server.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { bearer, get, post } from '../../../support/backend/api-fixture.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { Span } from '#src/base/tracer-port.ts'
+import { Forwarder } from '#src/backend/forwarding/forwarder.ts'
+import type { RequestTracer } from '#src/platform/http/middleware/request-context.ts'
+import { clusterCredentials } from '#support/cluster-credentials.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { regionServer } from '#support/region-server.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { bearer, get, post } from '#support/backend/api-fixture.ts'
 
 const credentials = clusterCredentials()
 const TRACEPARENT = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { createFeeds, USER } from '../../../support/backend/feeds-fixture.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { createFeeds, USER } from '#support/backend/feeds-fixture.ts'
 
 const ID = '0b0e2f0c-5d0e-4c55-9d0b-3f1f6f1f8a11'
 

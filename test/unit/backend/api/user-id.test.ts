@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { userId } from '../../../../src/backend/schemas/session.ts'
-import { isUserId } from '../../../../src/backend/sessions/session.ts'
-import { anyString } from '../../../support/any-string.ts'
+import { userId } from '#src/backend/schemas/session.ts'
+import { isUserId } from '#src/backend/sessions/session.ts'
+import { anyString } from '#support/any-string.ts'
 
 /** The schema and the domain each validate user IDs. An ID that passes only the schema would cause a 500. */
 describe('user IDs', () => {

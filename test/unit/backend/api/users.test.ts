@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, jest } from '@jest/globals'
 import request from 'supertest'
-import { SessionErasedError } from '../../../../src/backend/players/player-row.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { serveFake } from '../../../support/e2e/fake-server.ts'
-import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { memoryPlayers } from '../../../support/memory-players.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { bearer, fixture, get, post, REQUEST_TIMEOUT_MS } from '../../../support/backend/api-fixture.ts'
+import { SessionErasedError } from '#src/backend/players/player-row.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { serveFake } from '#support/e2e/fake-server.ts'
+import { clusterCredentials } from '#support/cluster-credentials.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { memoryPlayers } from '#support/memory-players.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { bearer, fixture, get, post, REQUEST_TIMEOUT_MS } from '#support/backend/api-fixture.ts'
 
 describe('DELETE /api/users/{user_id}', () => {
   it.each(['ann', 'team/ann', '100% ?#&', 'Аня 🎮', '🎮'.repeat(128)])(

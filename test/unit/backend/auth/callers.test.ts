@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Express } from 'express'
 import { createSigner } from 'fast-jwt'
-import { serverToken } from '../../../../src/backend/matches/hosting/tokens.ts'
-import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { bearer, get, JSON_HEADERS, post, SESSION_ID, upgrade } from '../../../support/backend/api-fixture.ts'
-import { Client } from '../../../support/backend/feeds-fixture.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
+import { serverToken } from '#src/backend/matches/hosting/tokens.ts'
+import { clusterCredentials } from '#support/cluster-credentials.ts'
+import { bearer, get, JSON_HEADERS, post, SESSION_ID, upgrade } from '#support/backend/api-fixture.ts'
+import { Client } from '#support/backend/feeds-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
 
 const KEY = 'the secret of the login service 01'
 const main = newMain({}, KEY)

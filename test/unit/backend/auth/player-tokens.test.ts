@@ -6,7 +6,7 @@ import {
   MAX_TOKEN_LENGTH,
   PlayerTokens,
   sharedSecretKeys,
-} from '../../../../src/backend/auth/player-tokens.ts'
+} from '#src/backend/auth/player-tokens.ts'
 
 const SECRET = 'a-secret-of-the-login-service-0123'
 const encode = (json: string) => Buffer.from(json).toString('base64url')

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { playerKey } from '../../../../src/backend/config/parsers.ts'
+import { playerKey } from '#src/backend/config/parsers.ts'
 import { loaded, findProblems } from './support.ts'
 
 const regional = { IS_MAIN: 'false', REGION: 'eu', MAIN_SERVER_URL: 'http://localhost:8080' }

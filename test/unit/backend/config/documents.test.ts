@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { parseEnv } from 'node:util'
 import { expect, it } from '@jest/globals'
 import { RUSSIAN } from '../../../../scripts/reference/settings.ru.ts'
-import { variables } from '../../../../src/backend/config/variables.ts'
+import { variables } from '#src/backend/config/variables.ts'
 import { loaded } from './support.ts'
 
 it('[CFG-1] .env.example lists every variable with its actual default, and sets none', () => {

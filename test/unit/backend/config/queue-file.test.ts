@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { afterAll, describe, expect, it } from '@jest/globals'
-import { loadConfig, tryLoadConfig } from '../../../../src/backend/config/server-config.ts'
-import { queueDigest } from '../../../../src/backend/matchmaking/queue-digests.ts'
+import { loadConfig, tryLoadConfig } from '#src/backend/config/server-config.ts'
+import { queueDigest } from '#src/backend/matchmaking/queue-digests.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'gamemesh-queues-'))
 const MATCH_QUEUES = join(directory, 'queues.json')

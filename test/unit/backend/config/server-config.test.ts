@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { describe, expect, it } from '@jest/globals'
-import { ConfigError, loadConfig, tryLoadConfig } from '../../../../src/backend/config/server-config.ts'
+import { ConfigError, loadConfig, tryLoadConfig } from '#src/backend/config/server-config.ts'
 import { loadCassandra, loaded, findProblems } from './support.ts'
 
 describe('server configuration', () => {

@@ -1,6 +1,6 @@
-import type { Environment } from '../../../../src/platform/config/env.ts'
-import { loadConfig, tryLoadConfig } from '../../../../src/backend/config/server-config.ts'
-import type { CassandraConfig } from '../../../../src/backend/config/server-config.ts'
+import type { Environment } from '#src/platform/config/env.ts'
+import { loadConfig, tryLoadConfig } from '#src/backend/config/server-config.ts'
+import type { CassandraConfig } from '#src/backend/config/server-config.ts'
 
 /** Loads a valid environment as plain data that tests can compare. */
 export function loaded(environment: Environment) {

@@ -1,19 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
-import { ClusterStats, MAX_SERVERS } from '../../../../src/backend/console/cluster-stats.ts'
-import { SessionAudit } from '../../../../src/backend/console/session-audit.ts'
-import { SessionSample } from '../../../../src/backend/console/session-sample.ts'
-import type { Session } from '../../../../src/backend/sessions/session.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import type { Metric } from '../../../../src/backend/console/state.ts'
-import { StoreMonitor } from '../../../../src/backend/console/store-monitor.ts'
-import {
-  HISTORY_SLOTS,
-  SLOT_MS,
-  slotAt,
-  TrafficRecorder,
-} from '../../../../src/backend/console/traffic-recorder.ts'
-import { MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { ClusterStats, MAX_SERVERS } from '#src/backend/console/cluster-stats.ts'
+import { SessionAudit } from '#src/backend/console/session-audit.ts'
+import { SessionSample } from '#src/backend/console/session-sample.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { Metric } from '#src/backend/console/state.ts'
+import { StoreMonitor } from '#src/backend/console/store-monitor.ts'
+import { HISTORY_SLOTS, SLOT_MS, slotAt, TrafficRecorder } from '#src/backend/console/traffic-recorder.ts'
+import { MAX_VALUE_BYTES } from '#src/mesh/wire/limits.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const MINUTE_MS = 60_000
 

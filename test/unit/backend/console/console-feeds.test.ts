@@ -1,16 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
-import { ANONYMOUS, type Caller } from '../../../../src/platform/http/callers.ts'
-import {
-  ConsoleFeeds,
-  type ConsoleDeps,
-  MAX_CONSOLES,
-} from '../../../../src/backend/console/console-feeds.ts'
-import { ClusterObserver } from '../../../../src/backend/console/cluster-observer.ts'
-import type { RegionInstance } from '../../../../src/backend/regions/region.ts'
-import type { Runtime } from '../../../../src/base/runtime-port.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { regionServer } from '../../../support/region-server.ts'
-import { Client } from '../../../support/backend/feeds-fixture.ts'
+import { ANONYMOUS, type Caller } from '#src/platform/http/callers.ts'
+import { ConsoleFeeds, type ConsoleDeps, MAX_CONSOLES } from '#src/backend/console/console-feeds.ts'
+import { ClusterObserver } from '#src/backend/console/cluster-observer.ts'
+import type { RegionInstance } from '#src/backend/regions/region.ts'
+import type { Runtime } from '#src/base/runtime-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { regionServer } from '#support/region-server.ts'
+import { Client } from '#support/backend/feeds-fixture.ts'
 
 function createObserver(servers: readonly RegionInstance[], runtime: Runtime) {
   return new ClusterObserver({

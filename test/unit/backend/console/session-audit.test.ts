@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { describe, expect, it } from '@jest/globals'
-import { SessionAudit } from '../../../../src/backend/console/session-audit.ts'
-import { AUDIT_SAMPLE_SIZE } from '../../../../src/backend/console/state.ts'
-import { exitSession } from '../../../../src/backend/sessions/decide.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import type { ActiveSession, Session } from '../../../../src/backend/sessions/session.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { SessionAudit } from '#src/backend/console/session-audit.ts'
+import { AUDIT_SAMPLE_SIZE } from '#src/backend/console/state.ts'
+import { exitSession } from '#src/backend/sessions/decide.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import type { ActiveSession, Session } from '#src/backend/sessions/session.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 function createAudit() {
   const { runtime, advance } = manualRuntime()

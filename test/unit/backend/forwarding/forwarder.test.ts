@@ -1,17 +1,17 @@
 import { describe, expect, it } from '@jest/globals'
-import { DeadlineExceededError } from '../../../../src/base/errors.ts'
-import { RegionUnreachableError } from '../../../../src/backend/regions/errors.ts'
-import { Forwarder } from '../../../../src/backend/forwarding/forwarder.ts'
+import { DeadlineExceededError } from '#src/base/errors.ts'
+import { RegionUnreachableError } from '#src/backend/regions/errors.ts'
+import { Forwarder } from '#src/backend/forwarding/forwarder.ts'
 import type {
   IncomingResponse,
   OutgoingRequest,
   RegionClient,
   StartAttempt,
-} from '../../../../src/backend/regions/ports.ts'
-import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { regionServer } from '../../../support/region-server.ts'
-import { requestContext } from '../../../support/request-context.ts'
+} from '#src/backend/regions/ports.ts'
+import { clusterCredentials } from '#support/cluster-credentials.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { regionServer } from '#support/region-server.ts'
+import { requestContext } from '#support/request-context.ts'
 
 const SESSION_ID = '550e8400-e29b-41d4-a716-446655440000'
 

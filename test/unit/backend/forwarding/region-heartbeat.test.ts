@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { RegionHeartbeat } from '../../../../src/backend/forwarding/region-heartbeat.ts'
-import { RegionUnreachableError } from '../../../../src/backend/regions/errors.ts'
-import type { OutgoingRequest } from '../../../../src/backend/regions/ports.ts'
-import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { RegionHeartbeat } from '#src/backend/forwarding/region-heartbeat.ts'
+import { RegionUnreachableError } from '#src/backend/regions/errors.ts'
+import type { OutgoingRequest } from '#src/backend/regions/ports.ts'
+import { clusterCredentials } from '#support/cluster-credentials.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 function newHeartbeat(intervalMs: number) {
   const { runtime, advance } = manualRuntime()

@@ -1,7 +1,7 @@
 // Tests what a feed does while its score waits for the store.
 import { expect, it, jest } from '@jest/globals'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { createFeeds } from '../../../support/backend/feeds-fixture.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { createFeeds } from '#support/backend/feeds-fixture.ts'
 
 const STUCK_SCORE = { type: 'score', score: 13 }
 

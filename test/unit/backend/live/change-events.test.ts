@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals'
-import { ChangePublisher, dispatchChanges } from '../../../../src/backend/live/change-events.ts'
-import { createMetrics } from '../../../../src/backend/telemetry/metrics.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { activeSession } from '../../../support/backend/api-fixture.ts'
-import { failOnDiscard } from '../../../support/discards.ts'
+import { ChangePublisher, dispatchChanges } from '#src/backend/live/change-events.ts'
+import { createMetrics } from '#src/backend/telemetry/metrics.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { activeSession } from '#support/backend/api-fixture.ts'
+import { failOnDiscard } from '#support/discards.ts'
 
 it('[LIVE-3] changes are batched into messages that fit the mesh size limit', async () => {
   const { runtime, advance } = manualRuntime()

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { ClientLabels } from '../../../../src/backend/live/client-labels.ts'
-import { get, post, upgrade } from '../../../support/backend/api-fixture.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { Client, createFeeds, USER } from '../../../support/backend/feeds-fixture.ts'
+import { ClientLabels } from '#src/backend/live/client-labels.ts'
+import { get, post, upgrade } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { Client, createFeeds, USER } from '#support/backend/feeds-fixture.ts'
 
 const PLAYER = { kind: 'player', userId: USER, expiresAtMs: Infinity } as const
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { DEFAULT_SESSION_SETTINGS } from '../../../../src/backend/sessions/session.ts'
-import { StoreLimit } from '../../../../src/backend/storage/store-limit.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { createFeeds } from '../../../support/backend/feeds-fixture.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
+import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { createFeeds } from '#support/backend/feeds-fixture.ts'
 
 describe('live feeds with a high-latency store', () => {
   it('[LIVE-4, LOSS-6] keep 2,000 sessions with a 12 s TTL alive when each renewal takes 660 ms', async () => {

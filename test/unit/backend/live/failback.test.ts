@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import type { LiveFeedsDeps } from '../../../../src/backend/live/live-feeds.ts'
-import type { ServerDescriptor } from '../../../../src/backend/regions/discovery/server-registry.ts'
-import { returnsPerSecond, returnWaitMs } from '../../../../src/backend/regions/failover/return-pace.ts'
-import { createFeeds } from '../../../support/backend/feeds-fixture.ts'
+import type { LiveFeedsDeps } from '#src/backend/live/live-feeds.ts'
+import type { ServerDescriptor } from '#src/backend/regions/discovery/server-registry.ts'
+import { returnsPerSecond, returnWaitMs } from '#src/backend/regions/failover/return-pace.ts'
+import { createFeeds } from '#support/backend/feeds-fixture.ts'
 
 /** Connects a player in eu, and fails that region, so that the session relocates to us. */
 async function failOver(deps: Partial<LiveFeedsDeps> = {}) {

@@ -1,10 +1,10 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { Feed } from '../../../../src/backend/live/feed.ts'
-import { FollowedSessions } from '../../../../src/backend/live/followed-sessions.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { Client, createFeeds } from '../../../support/backend/feeds-fixture.ts'
+import { Feed } from '#src/backend/live/feed.ts'
+import { FollowedSessions } from '#src/backend/live/followed-sessions.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { ANONYMOUS } from '#src/platform/http/callers.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { Client, createFeeds } from '#support/backend/feeds-fixture.ts'
 
 const toNearest = ({ region }: { region: string }, nearest: readonly string[]) =>
   nearest.find((name) => name !== region)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { playersMessages } from '../../../../src/backend/live/protocol.ts'
-import { createFeeds, USER } from '../../../support/backend/feeds-fixture.ts'
+import { playersMessages } from '#src/backend/live/protocol.ts'
+import { createFeeds, USER } from '#support/backend/feeds-fixture.ts'
 
 describe('a live feed with limits', () => {
   it('[LIVE-5] does not let unauthenticated sockets displace a player', async () => {

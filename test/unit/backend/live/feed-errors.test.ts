@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { createFeeds } from '../../../support/backend/feeds-fixture.ts'
+import { createFeeds } from '#support/backend/feeds-fixture.ts'
 
 const bug = () => {
   throw new TypeError('a bug')

@@ -1,10 +1,10 @@
 import { expect, it } from '@jest/globals'
-import { RateLimiter } from '../../../../src/backend/auth/rate-limiter.ts'
-import { MAX_SOCKETS_PER_PLAYER } from '../../../../src/backend/live/player-sockets.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { ANONYMOUS } from '../../../../src/platform/http/callers.ts'
-import { createFeeds, OPERATOR, USER } from '../../../support/backend/feeds-fixture.ts'
-import { chargeNetwork } from '../../../support/backend/rate-limits.ts'
+import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { MAX_SOCKETS_PER_PLAYER } from '#src/backend/live/player-sockets.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { ANONYMOUS } from '#src/platform/http/callers.ts'
+import { createFeeds, OPERATOR, USER } from '#support/backend/feeds-fixture.ts'
+import { chargeNetwork } from '#support/backend/rate-limits.ts'
 
 const identify = (userId: string, guestNetwork = '') =>
   ({ kind: 'player', userId, expiresAtMs: Infinity, guestNetwork }) as const

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { createCluster, player } from '../../../support/backend/match-cluster.ts'
+import { createCluster, player } from '#support/backend/match-cluster.ts'
 
 /** Connects ann, and returns once her feed has delivered her match with bob. */
 async function startMatch() {

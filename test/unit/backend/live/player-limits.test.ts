@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { RateLimiter } from '../../../../src/backend/auth/rate-limiter.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { type Client, createFeeds, USER } from '../../../support/backend/feeds-fixture.ts'
-import { tryCharge } from '../../../support/backend/rate-limits.ts'
+import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { type Client, createFeeds, USER } from '#support/backend/feeds-fixture.ts'
+import { tryCharge } from '#support/backend/rate-limits.ts'
 
 const OPERATOR = { kind: 'operator', name: 'ann', readOnly: false } as const
 const GAME_SERVER = { kind: 'game-server', name: 'arena' } as const

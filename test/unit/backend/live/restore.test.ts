@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { createFeeds } from '../../../support/backend/feeds-fixture.ts'
+import { createFeeds } from '#support/backend/feeds-fixture.ts'
 
 describe('feeds after a restore', () => {
   it.each([

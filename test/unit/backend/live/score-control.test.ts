@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { ChangePublisher, dispatchChanges } from '../../../../src/backend/live/change-events.ts'
-import type { LiveFeedsDeps } from '../../../../src/backend/live/live-feeds.ts'
-import { encodeScoreEvent } from '../../../../src/backend/live/scores/score-events.ts'
-import { type PlayerListener, PlayerService } from '../../../../src/backend/players/player-service.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { memoryPlayers } from '../../../support/memory-players.ts'
-import { createFeeds, OPERATOR, USER } from '../../../support/backend/feeds-fixture.ts'
-import { failOnDiscard } from '../../../support/discards.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { ChangePublisher, dispatchChanges } from '#src/backend/live/change-events.ts'
+import type { LiveFeedsDeps } from '#src/backend/live/live-feeds.ts'
+import { encodeScoreEvent } from '#src/backend/live/scores/score-events.ts'
+import { type PlayerListener, PlayerService } from '#src/backend/players/player-service.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { memoryPlayers } from '#support/memory-players.ts'
+import { createFeeds, OPERATOR, USER } from '#support/backend/feeds-fixture.ts'
+import { failOnDiscard } from '#support/discards.ts'
 
 const PLAYER = { kind: 'player', userId: USER, expiresAtMs: Infinity } as const
 const GAME_SERVER = { kind: 'game-server', name: 'arena' } as const

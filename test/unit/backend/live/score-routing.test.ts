@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { MAX_REGISTERED_PLAYERS } from '../../../../src/backend/live/scores/registrations.ts'
+import { MAX_REGISTERED_PLAYERS } from '#src/backend/live/scores/registrations.ts'
 import { scoreCluster } from './score-cluster.ts'
 
 const playerIds = (length: number) => Array.from({ length }, (_, index) => `player-${index}`)

@@ -1,7 +1,7 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import type { RequestLocals } from '../../../../src/platform/http/locals.ts'
-import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
-import { bearer } from '../../../support/backend/api-fixture.ts'
+import type { RequestLocals } from '#src/platform/http/locals.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
+import { bearer } from '#support/backend/api-fixture.ts'
 import {
   ALICE,
   BOB,
@@ -10,8 +10,8 @@ import {
   matchServer,
   OPERATOR,
   READER,
-} from '../../../support/backend/match-fixture.ts'
-import { Client } from '../../../support/backend/feeds-fixture.ts'
+} from '#support/backend/match-fixture.ts'
+import { Client } from '#support/backend/feeds-fixture.ts'
 
 const ROUTE = '/game/matches/{match_id}/moves'
 

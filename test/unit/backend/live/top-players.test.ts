@@ -1,6 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { createFeeds, leaderboardOf } from '../../../support/backend/feeds-fixture.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { createFeeds, leaderboardOf } from '#support/backend/feeds-fixture.ts'
 
 /** Returns a server on which `player-0` has the score 0, `player-1` has 1, and so on. */
 async function createServer(size: number) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { type Client, createFeeds, leaderboardOf } from '../../../support/backend/feeds-fixture.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { type Client, createFeeds, leaderboardOf } from '#support/backend/feeds-fixture.ts'
 
 const IDS = Array.from({ length: 100 }, (_, index) => `p${index}`)
 /** These players have 480 KB of metadata in total, because each character takes three bytes. */

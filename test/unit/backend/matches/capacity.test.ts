@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Allocation } from '../../../../src/backend/matches/ports.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { ALLOCATOR, createCluster, host, READY } from '../../../support/backend/match-cluster.ts'
+import type { Allocation } from '#src/backend/matches/ports.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { ALLOCATOR, createCluster, host, READY } from '#support/backend/match-cluster.ts'
 
 const FULL: Allocation = { kind: 'no_capacity', retryAfterMs: 0 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import * as clockRules from '../../../support/clock-rules.ts'
-import { directRules } from '../../../support/direct-rules.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import * as clockRules from '#support/clock-rules.ts'
+import { directRules } from '#support/direct-rules.ts'
 import { dailyQueue, MINUTE_MS } from './async/fixture.ts'
 import { type DeployedServer, Deployment } from './deployment.ts'
 

@@ -1,21 +1,18 @@
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { openMeshNode } from '../../../../src/backend/startup/mesh-node.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { GOOD_LINKS, Links } from '../../../../src/lab/simulator/world/links.ts'
-import { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
-import { DatabaseHealth } from '../../../support/simulation/fleet/database/faults.ts'
-import {
-  type RegistryTable,
-  SimServerRegistry,
-} from '../../../support/simulation/fleet/database/sim-registry.ts'
-import { MeshLinks } from '../../../support/simulation/fleet/mesh-links.ts'
-import { SimClock } from '../../../support/simulation/world/sim-clock.ts'
-import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
-import { SimProcess, simRuntime } from '../../../support/simulation/world/sim-process.ts'
-import { failOnDiscard } from '../../../support/discards.ts'
-import { memoryMatchPorts, memoryMatchStore, testQueues } from '../../../support/memory-matches.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { openMeshNode } from '#src/backend/startup/mesh-node.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { GOOD_LINKS, Links } from '#src/lab/simulator/world/links.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { DatabaseHealth } from '#support/simulation/fleet/database/faults.ts'
+import { type RegistryTable, SimServerRegistry } from '#support/simulation/fleet/database/sim-registry.ts'
+import { MeshLinks } from '#support/simulation/fleet/mesh-links.ts'
+import { SimClock } from '#support/simulation/world/sim-clock.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
+import { SimProcess, simRuntime } from '#support/simulation/world/sim-process.ts'
+import { failOnDiscard } from '#support/discards.ts'
+import { memoryMatchPorts, memoryMatchStore, testQueues } from '#support/memory-matches.ts'
+import { newMain } from '#support/backend/composed-main.ts'
 
 const RESPONSE_STEP_MS = 10
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Allocation } from '../../../../src/backend/matches/ports.ts'
-import { OutcomeUnknownError } from '../../../../src/backend/storage/errors.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { memoryMatchmaking } from '../../../support/memory-matches.ts'
-import { ALLOCATOR, createCluster, host, player, READY } from '../../../support/backend/match-cluster.ts'
+import type { Allocation } from '#src/backend/matches/ports.ts'
+import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { memoryMatchmaking } from '#support/memory-matches.ts'
+import { ALLOCATOR, createCluster, host, player, READY } from '#support/backend/match-cluster.ts'
 
 const createHostedCluster = (teams = 2) => createCluster({ allocator: ALLOCATOR, teams, minPlayers: teams })
 const fail = () => Promise.reject(new Error('connection refused'))

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { ALLOCATOR, createCluster, host } from '../../../support/backend/match-cluster.ts'
+import { ALLOCATOR, createCluster, host } from '#support/backend/match-cluster.ts'
 
 it('a stored match has only the fields of its current status', async () => {
   const { play, advance, allocation, faults } = createCluster({ allocator: ALLOCATOR })

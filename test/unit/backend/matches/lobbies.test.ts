@@ -1,14 +1,9 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { createCode, parseCode } from '../../../../src/backend/matches/lobbies/codes.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { currentMembers, findHost, MAX_MEMBERS } from '../../../../src/backend/matches/roster.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import {
-  ALLOCATOR,
-  createCluster,
-  host as gameServer,
-  READY,
-} from '../../../support/backend/match-cluster.ts'
+import { createCode, parseCode } from '#src/backend/matches/lobbies/codes.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { currentMembers, findHost, MAX_MEMBERS } from '#src/backend/matches/roster.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { ALLOCATOR, createCluster, host as gameServer, READY } from '#support/backend/match-cluster.ts'
 
 const FOUR_SEATS = { teams: 2, teamSize: 2 }
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Match } from '../../../../src/backend/matches/match.ts'
-import type { Rules } from '../../../../src/backend/matches/rules/rules.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { ALLOCATOR, createCluster, host, player } from '../../../support/backend/match-cluster.ts'
+import type { Match } from '#src/backend/matches/match.ts'
+import type { Rules } from '#src/backend/matches/rules/rules.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { ALLOCATOR, createCluster, host, player } from '#support/backend/match-cluster.ts'
 
 const READY = { isReady: true }
 const BLITZ = { settingsJson: '"blitz"' }

@@ -1,9 +1,9 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import type { Rules } from '../../../../src/backend/index.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster } from '../../../support/backend/match-cluster.ts'
+import type { Rules } from '#src/backend/index.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
 
 const TURN_MS = 15_000
 const HOUR_MS = 3_600_000

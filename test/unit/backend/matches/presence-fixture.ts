@@ -1,9 +1,9 @@
-import type { Rules } from '../../../../src/backend/index.ts'
-import { awayUserIds } from '../../../../src/backend/matches/presence/presence.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { every } from '../../../../src/base/runtime-port.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster } from '../../../support/backend/match-cluster.ts'
+import type { Rules } from '#src/backend/index.ts'
+import { awayUserIds } from '#src/backend/matches/presence/presence.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { every } from '#src/base/runtime-port.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
 
 export const TURN_MS = 100_000
 

@@ -1,10 +1,10 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { MAX_PRESENCE_WRITES } from '../../../../src/backend/matches/presence/local-presence.ts'
-import { awayUserIds } from '../../../../src/backend/matches/presence/presence.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { OverloadedError } from '../../../../src/base/errors.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { ALLOCATOR } from '../../../support/backend/match-cluster.ts'
+import { MAX_PRESENCE_WRITES } from '#src/backend/matches/presence/local-presence.ts'
+import { awayUserIds } from '#src/backend/matches/presence/presence.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { OverloadedError } from '#src/base/errors.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { ALLOCATOR } from '#support/backend/match-cluster.ts'
 import { connectedMatch, presenceCluster, RULES } from './presence-fixture.ts'
 
 const unavailable = () => Promise.reject(new StoreUnavailableError('the store is down'))

@@ -1,12 +1,12 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { rematchId } from '../../../../src/backend/matches/lobbies/rematch.ts'
-import { findMember } from '../../../../src/backend/matches/roster.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import type { TicketRequest } from '../../../../src/backend/matchmaking/ticket.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import * as secretRules from '../../../support/secret-rules.ts'
-import { ALLOCATOR, createCluster, player, READY } from '../../../support/backend/match-cluster.ts'
+import { rematchId } from '#src/backend/matches/lobbies/rematch.ts'
+import { findMember } from '#src/backend/matches/roster.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import type { TicketRequest } from '#src/backend/matchmaking/ticket.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { directRules } from '#support/direct-rules.ts'
+import * as secretRules from '#support/secret-rules.ts'
+import { ALLOCATOR, createCluster, player, READY } from '#support/backend/match-cluster.ts'
 
 const MINUTE_MS = 60_000
 const OPERATOR = { kind: 'operator' } as const

@@ -1,14 +1,11 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { BackgroundWork } from '../../../../src/backend/matches/background-work.ts'
-import type { MatchStore } from '../../../../src/backend/matches/ports.ts'
-import {
-  MAX_WRITES_IN_FLIGHT,
-  ReminderWriter,
-} from '../../../../src/backend/matches/reminders/reminder-writer.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { within } from '../../../../src/base/runtime-port.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { BackgroundWork } from '#src/backend/matches/background-work.ts'
+import type { MatchStore } from '#src/backend/matches/ports.ts'
+import { MAX_WRITES_IN_FLIGHT, ReminderWriter } from '#src/backend/matches/reminders/reminder-writer.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { within } from '#src/base/runtime-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 function queueReminders(count: number, { latencyMs = 0, isDown = false }) {
   const { runtime, advance } = manualRuntime()

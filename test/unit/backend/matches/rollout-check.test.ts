@@ -1,17 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import type { MatchScanner, ScannedMatch } from '../../../../src/backend/matches/ports.ts'
-import {
-  checkRollout,
-  MAX_CHECKED_PER_QUEUE,
-  type RolloutCheck,
-} from '../../../../src/backend/matches/rollout-check.ts'
-import type { Rules } from '../../../../src/backend/matches/rules/rules.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { describeRolloutCheck } from '../../../../src/cli/doctor-matches.ts'
-import { directRules, type VirtualCpu } from '../../../support/direct-rules.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { testQueues } from '../../../support/memory-matches.ts'
-import { ALLOCATOR, createCluster } from '../../../support/backend/match-cluster.ts'
+import type { MatchScanner, ScannedMatch } from '#src/backend/matches/ports.ts'
+import { checkRollout, MAX_CHECKED_PER_QUEUE, type RolloutCheck } from '#src/backend/matches/rollout-check.ts'
+import type { Rules } from '#src/backend/matches/rules/rules.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { describeRolloutCheck } from '#src/cli/doctor-matches.ts'
+import { directRules, type VirtualCpu } from '#support/direct-rules.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { testQueues } from '#support/memory-matches.ts'
+import { ALLOCATOR, createCluster } from '#support/backend/match-cluster.ts'
 
 const TURN_MS = 60_000
 const LIMIT_MS = 20_000

@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Rules } from '../../../../src/backend/index.ts'
-import { voidMissingMatch } from '../../../../src/backend/matches/life-cycle.ts'
-import { VIEW_CUTOFF_MS } from '../../../../src/backend/matches/rules/calls.ts'
-import { ViewCache } from '../../../../src/backend/matches/rules/view-cache.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster, player } from '../../../support/backend/match-cluster.ts'
+import type { Rules } from '#src/backend/index.ts'
+import { voidMissingMatch } from '#src/backend/matches/life-cycle.ts'
+import { VIEW_CUTOFF_MS } from '#src/backend/matches/rules/calls.ts'
+import { ViewCache } from '#src/backend/matches/rules/view-cache.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { createCluster, player } from '#support/backend/match-cluster.ts'
 
 const ENDLESS_MS = 1e9
 const LOOP = { cpuMs: ENDLESS_MS }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Rules } from '../../../../src/backend/index.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import * as clockRules from '../../../support/clock-rules.ts'
-import { directRules } from '../../../support/direct-rules.ts'
+import type { Rules } from '#src/backend/index.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import * as clockRules from '#support/clock-rules.ts'
+import { directRules } from '#support/direct-rules.ts'
 import { type DeployedServer, Deployment } from './deployment.ts'
 
 const MINUTE_MS = 60_000

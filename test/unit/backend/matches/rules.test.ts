@@ -1,11 +1,11 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import type { Rules } from '../../../../src/backend/index.ts'
-import type { Match } from '../../../../src/backend/matches/match.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { currentMembers } from '../../../../src/backend/matches/roster.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import * as secretRules from '../../../support/secret-rules.ts'
-import { createCluster, player } from '../../../support/backend/match-cluster.ts'
+import type { Rules } from '#src/backend/index.ts'
+import type { Match } from '#src/backend/matches/match.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { currentMembers } from '#src/backend/matches/roster.ts'
+import { directRules } from '#support/direct-rules.ts'
+import * as secretRules from '#support/secret-rules.ts'
+import { createCluster, player } from '#support/backend/match-cluster.ts'
 
 const stateOf = ({ stateJson }: Match): secretRules.State => JSON.parse(stateJson)
 

@@ -1,6 +1,6 @@
 import { expect, it, jest } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { createCluster, player } from '../../../support/backend/match-cluster.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { createCluster, player } from '#support/backend/match-cluster.ts'
 
 const ann = player('ann')
 const bob = player('bob')

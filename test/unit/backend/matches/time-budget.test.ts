@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { TimeBudget, TIMEOUT_MS } from '../../../../src/backend/matches/rules/time-budget.ts'
+import { TimeBudget, TIMEOUT_MS } from '#src/backend/matches/rules/time-budget.ts'
 
 it('[MATCH-232] a call that finds the runner busy holds back timers, and costs its caller nothing', () => {
   const budget = new TimeBudget({ monotonicNowMs: () => 0 })

@@ -1,7 +1,7 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { OverloadedError } from '../../../../src/base/errors.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster } from '../../../support/backend/match-cluster.ts'
+import { OverloadedError } from '#src/base/errors.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
 import { connectedMatch, RULES, TURN_MS } from './presence-fixture.ts'
 import { codesOf, slowStore, times } from './writes/slow-store.ts'
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Rules } from '../../../../src/backend/index.ts'
-import type { Match } from '../../../../src/backend/matches/match.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { within } from '../../../../src/base/runtime-port.ts'
-import { directRules } from '../../../support/direct-rules.ts'
+import type { Rules } from '#src/backend/index.ts'
+import type { Match } from '#src/backend/matches/match.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { within } from '#src/base/runtime-port.ts'
+import { directRules } from '#support/direct-rules.ts'
 import { presenceCluster } from './presence-fixture.ts'
 
 const MAX_LATE_MS = 30_000

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { matchEndedEvent } from '../../../../src/backend/schemas/match.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { within } from '../../../../src/base/runtime-port.ts'
-import { createCluster, player } from '../../../support/backend/match-cluster.ts'
+import { matchEndedEvent } from '#src/backend/schemas/match.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { within } from '#src/base/runtime-port.ts'
+import { createCluster, player } from '#support/backend/match-cluster.ts'
 
 const WEBHOOK = 'http://studio/results'
 const MINUTE_MS = 60_000

@@ -1,9 +1,9 @@
 import { expect, it, jest } from '@jest/globals'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { currentMembers } from '../../../../src/backend/matches/roster.ts'
-import { toParty } from '../../../../src/backend/matchmaking/ticket.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { ALLOCATOR, createCluster, host, player } from '../../../support/backend/match-cluster.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { currentMembers } from '#src/backend/matches/roster.ts'
+import { toParty } from '#src/backend/matchmaking/ticket.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { ALLOCATOR, createCluster, host, player } from '#support/backend/match-cluster.ts'
 
 /** Returns a running match that ann is connected to. Bob has left it, too late for a penalty. */
 async function matchWithFreeSeat(queue: Partial<Queue> = { backfill: true }) {

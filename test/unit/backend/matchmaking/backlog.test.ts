@@ -1,13 +1,13 @@
 import { expect, it } from '@jest/globals'
-import type { MatchStore } from '../../../../src/backend/matches/ports.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { StoreLimit } from '../../../../src/backend/storage/store-limit.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { within } from '../../../../src/base/runtime-port.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { memoryMatchmaking, memoryMatchStore, testQueues } from '../../../support/memory-matches.ts'
-import { createCluster } from '../../../support/backend/match-cluster.ts'
-import { offer } from '../../../support/backend/matcher-samples.ts'
+import type { MatchStore } from '#src/backend/matches/ports.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { within } from '#src/base/runtime-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { memoryMatchmaking, memoryMatchStore, testQueues } from '#support/memory-matches.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
+import { offer } from '#support/backend/matcher-samples.ts'
 
 const TICKETS = 2_500
 

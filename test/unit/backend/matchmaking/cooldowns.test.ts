@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { CooldownError } from '../../../../src/backend/matchmaking/errors.ts'
-import { addRejectedJoin, cooldownMs } from '../../../../src/backend/matchmaking/player-history.ts'
-import { DeadlineExceededError } from '../../../../src/base/errors.ts'
-import { isCurrentMember } from '../../../../src/backend/matches/roster.ts'
-import { ALLOCATOR, createCluster, player } from '../../../support/backend/match-cluster.ts'
+import { CooldownError } from '#src/backend/matchmaking/errors.ts'
+import { addRejectedJoin, cooldownMs } from '#src/backend/matchmaking/player-history.ts'
+import { DeadlineExceededError } from '#src/base/errors.ts'
+import { isCurrentMember } from '#src/backend/matches/roster.ts'
+import { ALLOCATOR, createCluster, player } from '#support/backend/match-cluster.ts'
 
 type Cluster = ReturnType<typeof createCluster>
 

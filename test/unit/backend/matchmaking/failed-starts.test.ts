@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Allocation, AllocationRequest } from '../../../../src/backend/matches/ports.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { type TicketRequest, toParty } from '../../../../src/backend/matchmaking/ticket.ts'
-import { ALLOCATOR, createCluster, player, READY } from '../../../support/backend/match-cluster.ts'
+import type { Allocation, AllocationRequest } from '#src/backend/matches/ports.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { type TicketRequest, toParty } from '#src/backend/matchmaking/ticket.ts'
+import { ALLOCATOR, createCluster, player, READY } from '#support/backend/match-cluster.ts'
 
 const BAD = { dataJson: '"bad"' }
 const FULL: Allocation = { kind: 'no_capacity', retryAfterMs: 60_000 }

@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals'
-import { MAX_MEASURED_REGIONS } from '../../../../src/backend/schemas/session.ts'
-import { OfferSender, parseOffers } from '../../../../src/backend/matchmaking/offers.ts'
-import { MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { failOnDiscard } from '../../../support/discards.ts'
+import { MAX_MEASURED_REGIONS } from '#src/backend/schemas/session.ts'
+import { OfferSender, parseOffers } from '#src/backend/matchmaking/offers.ts'
+import { MAX_VALUE_BYTES } from '#src/mesh/wire/limits.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { failOnDiscard } from '#support/discards.ts'
 
 it('splits large offers into batches that fit in a mesh message', async () => {
   const { runtime, advance } = manualRuntime()

@@ -1,9 +1,9 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import type { Rules } from '../../../../src/backend/index.ts'
-import type { Queue } from '../../../../src/backend/matchmaking/queue.ts'
-import { toParty } from '../../../../src/backend/matchmaking/ticket.ts'
-import { directRules } from '../../../support/direct-rules.ts'
-import { createCluster } from '../../../support/backend/match-cluster.ts'
+import type { Rules } from '#src/backend/index.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { toParty } from '#src/backend/matchmaking/ticket.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
 
 const REASON = 'That deck is banned.'
 const BANNED = { dataJson: '"banned"' }

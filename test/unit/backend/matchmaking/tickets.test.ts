@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Allocation, MatchStore } from '../../../../src/backend/matches/ports.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { ALLOCATOR, createCluster, player, READY } from '../../../support/backend/match-cluster.ts'
+import type { Allocation, MatchStore } from '#src/backend/matches/ports.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { ALLOCATOR, createCluster, player, READY } from '#support/backend/match-cluster.ts'
 
 /** Fails the next insert of a match, as if the matcher had crashed after its claims. */
 function crashBeforeDeciding({ faults, memory }: ReturnType<typeof createCluster>): void {

@@ -1,19 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { parseBigIntJson, parseWithEscapedKeys } from '../../../../src/base/exact-json.ts'
+import { parseBigIntJson, parseWithEscapedKeys } from '#src/base/exact-json.ts'
 import {
   encodeScoreEvent,
   encodeScoreMessage,
   parseScoreMessage,
-} from '../../../../src/backend/live/scores/score-events.ts'
-import { playerCodec, type PlayerState, readMetadata } from '../../../../src/backend/players/player.ts'
-import {
-  applyRemoval,
-  applyWrite,
-  needsNewStamp,
-  NO_ROW,
-} from '../../../../src/backend/players/player-row.ts'
-import { keep, NOON, SECOND } from '../../../support/backend/score-samples.ts'
+} from '#src/backend/live/scores/score-events.ts'
+import { playerCodec, type PlayerState, readMetadata } from '#src/backend/players/player.ts'
+import { applyRemoval, applyWrite, needsNewStamp, NO_ROW } from '#src/backend/players/player-row.ts'
+import { keep, NOON, SECOND } from '#support/backend/score-samples.ts'
 
 describe('writing a player', () => {
   const write = fc.record({

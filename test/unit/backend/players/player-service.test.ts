@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { PlayerService } from '../../../../src/backend/players/player-service.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { memoryPlayers } from '../../../support/memory-players.ts'
-import { requestContext } from '../../../support/request-context.ts'
+import { PlayerService } from '#src/backend/players/player-service.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { memoryPlayers } from '#support/memory-players.ts'
+import { requestContext } from '#support/request-context.ts'
 
 async function twoPlayers() {
   const { runtime, advance } = manualRuntime()

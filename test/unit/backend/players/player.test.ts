@@ -1,12 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import {
-  compareStates,
-  laterState,
-  leaderboard,
-  playerCodec,
-} from '../../../../src/backend/players/player.ts'
-import { anyState } from '../../../support/backend/score-samples.ts'
+import { compareStates, laterState, leaderboard, playerCodec } from '#src/backend/players/player.ts'
+import { anyState } from '#support/backend/score-samples.ts'
 
 const merged = (...states: readonly Parameters<typeof laterState>[0][]) => states.reduce(laterState)
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { ClusterCredentials } from '../../../../src/backend/auth/cluster-credentials.ts'
-import { ClusterSecret, renewSecret, setProtected } from '../../../../src/backend/regions/cluster-secret.ts'
-import { MemoryValues } from '../../../support/memory-values.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { ClusterCredentials } from '#src/backend/auth/cluster-credentials.ts'
+import { ClusterSecret, renewSecret, setProtected } from '#src/backend/regions/cluster-secret.ts'
+import { MemoryValues } from '#support/memory-values.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const generated = (text: string) => Buffer.from(text.padEnd(32, '.')).toString('base64url')
 

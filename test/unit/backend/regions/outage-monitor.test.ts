@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { OutageMonitor } from '../../../../src/backend/regions/outages/outage-monitor.ts'
-import { addOutage, inheritOutages, wasUnaffected } from '../../../../src/backend/regions/outages/outages.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { type Deadline, within } from '../../../../src/base/runtime-port.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { OutageMonitor } from '#src/backend/regions/outages/outage-monitor.ts'
+import { addOutage, inheritOutages, wasUnaffected } from '#src/backend/regions/outages/outages.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { type Deadline, within } from '#src/base/runtime-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const seconds = (start: number, end: number) => ({ startMs: start * 1_000, endMs: end * 1_000 })
 

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
-import { PeerMonitor } from '../../../../src/backend/regions/outages/peer-monitor.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { IDLE_STORE_LIMIT, NO_PEERS } from '../../../support/memory-matches.ts'
+import { PeerMonitor } from '#src/backend/regions/outages/peer-monitor.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { IDLE_STORE_LIMIT, NO_PEERS } from '#support/memory-matches.ts'
 
 it('[MATCH-427] a server in a crash loop does not let overload stop the clocks for long', async () => {
   const { runtime, advance } = manualRuntime()

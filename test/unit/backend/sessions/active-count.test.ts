@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { within } from '../../../../src/base/runtime-port.ts'
-import { ActiveCount, type SessionCount } from '../../../../src/backend/sessions/active-count.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { within } from '#src/base/runtime-port.ts'
+import { ActiveCount, type SessionCount } from '#src/backend/sessions/active-count.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const STORED = 7
 

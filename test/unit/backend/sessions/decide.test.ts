@@ -5,14 +5,14 @@ import {
   decideStart,
   type StartCommand,
   type StartState,
-} from '../../../../src/backend/sessions/decide.ts'
+} from '#src/backend/sessions/decide.ts'
 import {
   type ActiveSession,
   type EndedSession,
   SESSION_POLICIES,
   type SessionPolicy,
   type SessionSettings,
-} from '../../../../src/backend/sessions/session.ts'
+} from '#src/backend/sessions/session.ts'
 
 const command: StartCommand = {
   sessionId: 'new-id',

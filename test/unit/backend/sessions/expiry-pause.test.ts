@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { ExpiryPause } from '../../../../src/backend/sessions/expiry-pause.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { ExpiryPause } from '#src/backend/sessions/expiry-pause.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 function createPause(ttlMs: number) {
   const { runtime, advance } = manualRuntime()

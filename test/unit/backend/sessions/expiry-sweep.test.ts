@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { ExpirySweep, SWEEP_GRACE_MS } from '../../../../src/backend/sessions/expiry-sweep.ts'
-import type { SessionSettings } from '../../../../src/backend/sessions/session.ts'
-import { memorySessionStore, MemoryTables } from '../../../support/memory-session-store.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { ExpirySweep, SWEEP_GRACE_MS } from '#src/backend/sessions/expiry-sweep.ts'
+import type { SessionSettings } from '#src/backend/sessions/session.ts'
+import { memorySessionStore, MemoryTables } from '#support/memory-session-store.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const TTL_MS = 60_000
 const SETTINGS: SessionSettings = { policy: 'resume', ttlMs: TTL_MS }

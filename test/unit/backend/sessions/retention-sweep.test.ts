@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { within } from '../../../../src/base/runtime-port.ts'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import type { RetentionQuery, RetentionStep } from '../../../../src/backend/sessions/ports.ts'
-import { RetentionSweep } from '../../../../src/backend/sessions/retention-sweep.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { type LogLine, recordingLog } from '../../../support/backend/api-fixture.ts'
+import { within } from '#src/base/runtime-port.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import type { RetentionQuery, RetentionStep } from '#src/backend/sessions/ports.ts'
+import { RetentionSweep } from '#src/backend/sessions/retention-sweep.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { type LogLine, recordingLog } from '#support/backend/api-fixture.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS

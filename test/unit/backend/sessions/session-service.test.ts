@@ -1,14 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
-import { SessionEndedError, SessionNotFoundError } from '../../../../src/backend/sessions/errors.ts'
-import { SessionService } from '../../../../src/backend/sessions/session-service.ts'
+import { SessionEndedError, SessionNotFoundError } from '#src/backend/sessions/errors.ts'
+import { SessionService } from '#src/backend/sessions/session-service.ts'
 import {
   DEFAULT_SESSION_SETTINGS,
   sessionIdForKey,
   type SessionSettings,
-} from '../../../../src/backend/sessions/session.ts'
-import { memorySessionStore, MemoryTables } from '../../../support/memory-session-store.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { requestContext } from '../../../support/request-context.ts'
+} from '#src/backend/sessions/session.ts'
+import { memorySessionStore, MemoryTables } from '#support/memory-session-store.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { requestContext } from '#support/request-context.ts'
 
 function createService(
   region = 'eu',

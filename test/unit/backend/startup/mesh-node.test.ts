@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { createNode } from '../../../../src/mesh/sdk/create-node.ts'
-import type { QueryHandler } from '../../../../src/mesh/sdk/queries.ts'
-import { MemoryHub } from '../../../../src/mesh/transport/memory.ts'
-import { type Transport, Traffic, type TransportHandler } from '../../../../src/mesh/transport/transport.ts'
-import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import { openMeshNode } from '../../../../src/backend/startup/mesh-node.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { createNode } from '#src/mesh/sdk/create-node.ts'
+import type { QueryHandler } from '#src/mesh/sdk/queries.ts'
+import { MemoryHub } from '#src/mesh/transport/memory.ts'
+import { type Transport, Traffic, type TransportHandler } from '#src/mesh/transport/transport.ts'
+import { encodeFrame } from '#src/mesh/wire/frame.ts'
+import { openMeshNode } from '#src/backend/startup/mesh-node.ts'
 
 const HOUR_MS = 3_600_000
 const ADDRESS = '10.0.0.1:1'

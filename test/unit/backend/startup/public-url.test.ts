@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { type Server, createServer } from 'node:net'
-import { detectPublicUrl } from '../../../../src/backend/startup/public-url.ts'
+import { detectPublicUrl } from '#src/backend/startup/public-url.ts'
 
 const servers: Server[] = []
 

@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, it } from '@jest/globals'
-import { watchTokenKey } from '../../../../src/backend/startup/token-key.ts'
-import { InvariantError } from '../../../../src/base/errors.ts'
-import { systemRuntime } from '../../../../src/platform/system-runtime.ts'
+import { watchTokenKey } from '#src/backend/startup/token-key.ts'
+import { InvariantError } from '#src/base/errors.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
 
 const own = async () => 'own'
 const other = async () => 'other'

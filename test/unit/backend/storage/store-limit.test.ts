@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { AdaptiveLimit, INITIAL_LIMIT, MIN_LIMIT } from '../../../../src/backend/storage/adaptive-limit.ts'
-import { MAX_QUEUED_CALLS, StoreLimit } from '../../../../src/backend/storage/store-limit.ts'
-import { OverloadedError } from '../../../../src/base/errors.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { type Priority, withDeadline, within } from '../../../../src/base/runtime-port.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { AdaptiveLimit, INITIAL_LIMIT, MIN_LIMIT } from '#src/backend/storage/adaptive-limit.ts'
+import { MAX_QUEUED_CALLS, StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { OverloadedError } from '#src/base/errors.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { type Priority, withDeadline, within } from '#src/base/runtime-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const TIMEOUT_MS = 5_000
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
-import { createMetrics } from '../../../../src/backend/telemetry/metrics.ts'
-import { StoreLimit } from '../../../../src/backend/storage/store-limit.ts'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { FAILURES_UNTIL_OPEN } from '../../../../src/backend/regions/dispatch/breakers.ts'
-import { clusterCredentials } from '../../../support/cluster-credentials.ts'
-import { activeSession, endedSession, get, post } from '../../../support/backend/api-fixture.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
+import { createMetrics } from '#src/backend/telemetry/metrics.ts'
+import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { FAILURES_UNTIL_OPEN } from '#src/backend/regions/dispatch/breakers.ts'
+import { clusterCredentials } from '#support/cluster-credentials.ts'
+import { activeSession, endedSession, get, post } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
 
 describe('metrics', () => {
   it('[TEL-1] report requests, session starts, exits, forwards, circuit breakers and store calls, with few labels', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { traceSampler } from '../../../../src/backend/telemetry/trace-sampler.ts'
-import { type LogLine, recordingLog } from '../../../support/backend/api-fixture.ts'
+import { traceSampler } from '#src/backend/telemetry/trace-sampler.ts'
+import { type LogLine, recordingLog } from '#support/backend/api-fixture.ts'
 
 /** Counts how many of 1,000 evenly spread samples are traced, both without and with a sampled parent span from main. */
 function countTraced(sampler: string | undefined, argument?: string) {

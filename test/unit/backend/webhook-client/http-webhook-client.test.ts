@@ -6,10 +6,10 @@ import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { Webhook } from 'standardwebhooks'
-import { HttpWebhookClient } from '../../../../src/backend/webhook-client/http-webhook-client.ts'
-import type { AllocationRequest } from '../../../../src/backend/matches/ports.ts'
-import { errorMessage } from '../../../../src/base/errors.ts'
-import { Deadline } from '../../../../src/base/runtime-port.ts'
+import { HttpWebhookClient } from '#src/backend/webhook-client/http-webhook-client.ts'
+import type { AllocationRequest } from '#src/backend/matches/ports.ts'
+import { errorMessage } from '#src/base/errors.ts'
+import { Deadline } from '#src/base/runtime-port.ts'
 
 const newSecret = (fill: string) => `whsec_${Buffer.alloc(32, fill).toString('base64')}`
 const SECRET = newSecret('a')

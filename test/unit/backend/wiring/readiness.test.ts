@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { StoreUnavailableError } from '../../../../src/backend/storage/errors.ts'
-import { serveInMemory } from '../../../support/simulation/world/sim-http.ts'
-import { get } from '../../../support/backend/api-fixture.ts'
-import { newMain } from '../../../support/backend/composed-main.ts'
-import { MESH_OF_ONE } from '../../../support/shared-store-servers.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
+import { get } from '#support/backend/api-fixture.ts'
+import { newMain } from '#support/backend/composed-main.ts'
+import { MESH_OF_ONE } from '#support/shared-store-servers.ts'
 
 function newServer() {
   const { app, state, store, lines, advance } = newMain()

@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import { type RequestListener, type Server, createServer } from 'node:http'
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { MeshClient } from '../../../../src/cli/mesh/node-client.ts'
-import { createNode } from '../../../../src/mesh/sdk/create-node.ts'
-import { plainLayer } from '../../../../src/mesh/transport/socket-layer.ts'
-import { createProblemDocument } from '../../../../src/platform/http/problems.ts'
-import { PROBLEM_TYPE } from '../../../../src/platform/http/headers.ts'
+import { MeshClient } from '#src/cli/mesh/node-client.ts'
+import { createNode } from '#src/mesh/sdk/create-node.ts'
+import { plainLayer } from '#src/mesh/transport/socket-layer.ts'
+import { createProblemDocument } from '#src/platform/http/problems.ts'
+import { PROBLEM_TYPE } from '#src/platform/http/headers.ts'
 
 const TIMEOUT_MS = 20_000
 const servers: Server[] = []

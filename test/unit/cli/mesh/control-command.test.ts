@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { readCommandLine } from '../../../../src/cli/flags.ts'
-import { type Request, controlCommand, buildRequest } from '../../../../src/cli/mesh/control-command.ts'
-import type { ControlCommand } from '../../../../src/cli/mesh/commands.ts'
+import { readCommandLine } from '#src/cli/flags.ts'
+import { type Request, controlCommand, buildRequest } from '#src/cli/mesh/control-command.ts'
+import type { ControlCommand } from '#src/cli/mesh/commands.ts'
 
 function build(command: ControlCommand, ...argv: readonly string[]): Request {
   return buildRequest(command, readCommandLine(controlCommand(command), argv))

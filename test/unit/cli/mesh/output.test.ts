@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { formatResponse, formatStreamLine } from '../../../../src/cli/mesh/format-response.ts'
-import { SeedFailures, reportMembers } from '../../../../src/cli/mesh/node-messages.ts'
-import type { MemberEventKind } from '../../../../src/mesh/sdk/node-event.ts'
+import { formatResponse, formatStreamLine } from '#src/cli/mesh/format-response.ts'
+import { SeedFailures, reportMembers } from '#src/cli/mesh/node-messages.ts'
+import type { MemberEventKind } from '#src/mesh/sdk/node-event.ts'
 
 const HUMAN_READABLE = { json: false, lines: false }
 

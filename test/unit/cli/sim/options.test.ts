@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import type { CheckOptions } from '../../../../src/cli/sim/check-options.ts'
-import { readSimCommand, SIM_LEVELS, simHelp } from '../../../../src/cli/sim/sim.ts'
-import { manyRuns } from '../../../../src/lab/simulator/compare/many-runs.ts'
-import { readProjectFile } from '../../../support/project-files.ts'
+import type { CheckOptions } from '#src/cli/sim/check-options.ts'
+import { readSimCommand, SIM_LEVELS, simHelp } from '#src/cli/sim/sim.ts'
+import { manyRuns } from '#src/lab/simulator/compare/many-runs.ts'
+import { readProjectFile } from '#support/project-files.ts'
 
 const MESH_DEFAULTS: CheckOptions = { from: 1, seeds: 100, jobs: 1, json: false, once: false }
 

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, type Server, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { findForeignFiles, findPortProblem, unusedVariables } from '../../../../src/cli/up/checks.ts'
-import { DATA_FILE, LOCK_FILE } from '../../../../src/backend/storage/embedded/data-file.ts'
+import { findForeignFiles, findPortProblem, unusedVariables } from '#src/cli/up/checks.ts'
+import { DATA_FILE, LOCK_FILE } from '#src/backend/storage/embedded/data-file.ts'
 
 const open: Server[] = []
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { LineSplitter, LogFile, readableLine } from '../../../../src/cli/up/server-output.ts'
+import { LineSplitter, LogFile, readableLine } from '#src/cli/up/server-output.ts'
 
 describe('the terminal view of a log', () => {
   it('[CLI-4] shows warnings and errors with their fields', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { broadcasts } from '../../../../src/lab/maelstrom/workloads/broadcast.ts'
-import { runBroadcast } from '../../../support/maelstrom/broadcast-run.ts'
-import { CUTS, healingMs } from '../../../support/maelstrom/healing.ts'
-import { VirtualNetwork } from '../../../support/maelstrom/virtual-network.ts'
+import { broadcasts } from '#src/lab/maelstrom/workloads/broadcast.ts'
+import { runBroadcast } from '#support/maelstrom/broadcast-run.ts'
+import { CUTS, healingMs } from '#support/maelstrom/healing.ts'
+import { VirtualNetwork } from '#support/maelstrom/virtual-network.ts'
 
 const { 'all-to-all': allToAll, auto, batched, throughput, tree, wide } = broadcasts
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { integerBelow } from '../../../../src/base/rng.ts'
-import { gCounters, pnCounters } from '../../../../src/lab/maelstrom/workloads/counter.ts'
-import { gSet } from '../../../../src/lab/maelstrom/workloads/broadcast.ts'
-import type { NodeProgram } from '../../../../src/lab/maelstrom/node/node-port.ts'
+import { integerBelow } from '#src/base/rng.ts'
+import { gCounters, pnCounters } from '#src/lab/maelstrom/workloads/counter.ts'
+import { gSet } from '#src/lab/maelstrom/workloads/broadcast.ts'
+import type { NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
 import { StoredKeys } from './stored-keys.ts'
-import { VirtualNetwork } from '../../../support/maelstrom/virtual-network.ts'
+import { VirtualNetwork } from '#support/maelstrom/virtual-network.ts'
 
 const { crdt: gCounter, 'seq-kv': gCounterOnSeqKv } = gCounters
 const { crdt: pnCounter, 'seq-kv': pnCounterOnSeqKv } = pnCounters

@@ -1,10 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import {
-  ABSENT_PERIODS,
-  HubDelay,
-  HubRotation,
-} from '../../../../src/lab/maelstrom/workloads/replication/hubs.ts'
-import { readAbsences } from '../../../../src/lab/maelstrom/workloads/replication/messages.ts'
+import { ABSENT_PERIODS, HubDelay, HubRotation } from '#src/lab/maelstrom/workloads/replication/hubs.ts'
+import { readAbsences } from '#src/lab/maelstrom/workloads/replication/messages.ts'
 
 describe('hub rotation', () => {
   it('[MAEL-11] temporarily skips nodes that have failed', () => {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { command, noFields, query, readInteger } from '../../../../src/lab/maelstrom/node/call.ts'
-import type { NodeProgram } from '../../../../src/lab/maelstrom/node/node-port.ts'
-import type { RpcResult } from '../../../../src/lab/maelstrom/node/pending-requests.ts'
-import { MAX_EARLY_MESSAGES, nodeProgram } from '../../../../src/lab/maelstrom/node/program.ts'
-import type { Body, Envelope } from '../../../../src/lab/maelstrom/protocol/messages.ts'
-import { VirtualNetwork } from '../../../support/maelstrom/virtual-network.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { command, noFields, query, readInteger } from '#src/lab/maelstrom/node/call.ts'
+import type { NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
+import type { RpcResult } from '#src/lab/maelstrom/node/pending-requests.ts'
+import { MAX_EARLY_MESSAGES, nodeProgram } from '#src/lab/maelstrom/node/program.ts'
+import type { Body, Envelope } from '#src/lab/maelstrom/protocol/messages.ts'
+import { VirtualNetwork } from '#support/maelstrom/virtual-network.ts'
 
 /** Runs a single node and records the messages that it sends. */
 function alone(program: NodeProgram) {

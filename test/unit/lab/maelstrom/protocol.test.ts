@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { ERROR_CODE, errorName, isDefinite } from '../../../../src/lab/maelstrom/protocol/errors.ts'
-import { parseLine, serializeLine } from '../../../../src/lab/maelstrom/protocol/messages.ts'
+import { ERROR_CODE, errorName, isDefinite } from '#src/lab/maelstrom/protocol/errors.ts'
+import { parseLine, serializeLine } from '#src/lab/maelstrom/protocol/messages.ts'
 
 const good = { src: 'c1', dest: 'n1', body: { type: 'echo', msg_id: 1, echo: null } }
 

@@ -6,8 +6,8 @@ import {
   maxFrontier,
   minFrontier,
   ReplicatedLogs,
-} from '../../../../src/lab/maelstrom/workloads/replication/replicated-logs.ts'
-import { readFrontier, readRuns } from '../../../../src/lab/maelstrom/workloads/replication/messages.ts'
+} from '#src/lab/maelstrom/workloads/replication/replicated-logs.ts'
+import { readFrontier, readRuns } from '#src/lab/maelstrom/workloads/replication/messages.ts'
 
 describe('an append-only log', () => {
   it('numbers its entries and never changes them', () => {

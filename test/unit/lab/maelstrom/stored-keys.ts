@@ -1,6 +1,6 @@
-import { linKv } from '../../../../src/lab/maelstrom/bench/services.ts'
-import { ERROR_CODE } from '../../../../src/lab/maelstrom/protocol/errors.ts'
-import type { Service } from '../../../support/maelstrom/virtual-network.ts'
+import { linKv } from '#src/lab/maelstrom/bench/services.ts'
+import { ERROR_CODE } from '#src/lab/maelstrom/protocol/errors.ts'
+import type { Service } from '#support/maelstrom/virtual-network.ts'
 
 /** A lin-kv service that counts its requests by type, and counts failed compare-and-set operations. */
 export class StoredKeys {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { integerBelow } from '../../../../src/base/rng.ts'
-import { Registers, readCommitted } from '../../../../src/lab/maelstrom/workloads/txn.ts'
-import { VirtualNetwork } from '../../../support/maelstrom/virtual-network.ts'
+import { integerBelow } from '#src/base/rng.ts'
+import { Registers, readCommitted } from '#src/lab/maelstrom/workloads/txn.ts'
+import { VirtualNetwork } from '#support/maelstrom/virtual-network.ts'
 
 const KEYS = 10
 const OPERATIONS = 4000

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { uniqueIds, IdGenerator } from '../../../../src/lab/maelstrom/workloads/unique-ids.ts'
-import { VirtualNetwork } from '../../../support/maelstrom/virtual-network.ts'
+import { uniqueIds, IdGenerator } from '#src/lab/maelstrom/workloads/unique-ids.ts'
+import { VirtualNetwork } from '#support/maelstrom/virtual-network.ts'
 
 const COUNT = 30_000
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { WORKLOADS, findVariant } from '../../../../src/lab/maelstrom/workloads/workloads.ts'
-import { VirtualNetwork } from '../../../support/maelstrom/virtual-network.ts'
+import { WORKLOADS, findVariant } from '#src/lab/maelstrom/workloads/workloads.ts'
+import { VirtualNetwork } from '#support/maelstrom/virtual-network.ts'
 
 const all = Object.entries(WORKLOADS).flatMap(([workload, { variants }]) =>
   Object.keys(variants).map((variant) => [workload, variant] as const),

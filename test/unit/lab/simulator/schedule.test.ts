@@ -9,7 +9,7 @@ import {
   readSlowness,
   readStops,
   ScheduleError,
-} from '../../../../src/lab/simulator/world/schedule.ts'
+} from '#src/lab/simulator/world/schedule.ts'
 
 const NODES = 10
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 
 describe('virtual time', () => {
   it('fires events in time order, and breaks ties in scheduling order', async () => {

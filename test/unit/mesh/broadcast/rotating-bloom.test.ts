@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { BloomFilter, RotatingBloom } from '../../../../src/mesh/broadcast/rotating-bloom.ts'
+import { BloomFilter, RotatingBloom } from '#src/mesh/broadcast/rotating-bloom.ts'
 
 const PROBES = 20_000
 const HOUR_MS = 3_600_000

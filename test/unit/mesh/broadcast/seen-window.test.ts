@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { SeenWindow } from '../../../../src/mesh/broadcast/seen-window.ts'
-import { presetConfig } from '../../../../src/mesh/engine/config.ts'
+import { SeenWindow } from '#src/mesh/broadcast/seen-window.ts'
+import { presetConfig } from '#src/mesh/engine/config.ts'
 
 const HOUR_MS = 3_600_000
 const { seenMs, maxSeen } = presetConfig('lan')

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { integerBelow, seededStream } from '../../../../src/base/rng.ts'
+import { integerBelow, seededStream } from '#src/base/rng.ts'
 import {
   arcMembers,
   compareRingNodes,
@@ -7,8 +7,8 @@ import {
   wholeRing,
   type Child,
   type RingNode,
-} from '../../../../src/mesh/broadcast/spread.ts'
-import { hash32 } from '../../../../src/mesh/wire/hash32.ts'
+} from '#src/mesh/broadcast/spread.ts'
+import { hash32 } from '#src/mesh/wire/hash32.ts'
 
 function createRing(size: number, position: (name: string) => number = hash32): RingNode[] {
   const names = Array.from({ length: size }, (_, index) => `node-${index}`)

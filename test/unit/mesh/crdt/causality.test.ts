@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { type Json, jsonCodec } from '../../../../src/mesh/crdt/codecs.ts'
-import { MvRegister } from '../../../../src/mesh/crdt/mv-register.ts'
-import { VectorClock } from '../../../../src/mesh/crdt/vector-clock.ts'
+import { type Json, jsonCodec } from '#src/mesh/crdt/codecs.ts'
+import { MvRegister } from '#src/mesh/crdt/mv-register.ts'
+import { VectorClock } from '#src/mesh/crdt/vector-clock.ts'
 
 describe('vector clocks', () => {
   it('[CRDT-31] distinguish before, after, equal and concurrent', () => {

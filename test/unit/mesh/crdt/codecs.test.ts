@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { jsonCodec } from '../../../../src/mesh/crdt/codecs.ts'
+import { jsonCodec } from '#src/mesh/crdt/codecs.ts'
 
 const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth)
 

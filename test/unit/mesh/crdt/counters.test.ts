@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { GCounter, PnCounter } from '../../../../src/mesh/crdt/counters.ts'
+import { GCounter, PnCounter } from '#src/mesh/crdt/counters.ts'
 
 describe('a grow-only counter', () => {
   it("[CRDT-50] is the sum of all actors' counts", () => {

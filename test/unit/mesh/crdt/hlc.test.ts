@@ -7,7 +7,7 @@ import {
   nanosToMs,
   msToNanos,
   parseNanos,
-} from '../../../../src/mesh/crdt/hlc.ts'
+} from '#src/mesh/crdt/hlc.ts'
 
 const wall = fc.bigInt(0n, 10n)
 

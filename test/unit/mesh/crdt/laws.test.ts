@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { jsonCodec } from '../../../../src/mesh/crdt/codecs.ts'
-import { GCounter, PnCounter } from '../../../../src/mesh/crdt/counters.ts'
-import { LwwMap, LwwRegister } from '../../../../src/mesh/crdt/lww.ts'
-import { MvRegister } from '../../../../src/mesh/crdt/mv-register.ts'
-import { OrSet } from '../../../../src/mesh/crdt/or-set.ts'
-import { VectorClock } from '../../../../src/mesh/crdt/vector-clock.ts'
+import { jsonCodec } from '#src/mesh/crdt/codecs.ts'
+import { GCounter, PnCounter } from '#src/mesh/crdt/counters.ts'
+import { LwwMap, LwwRegister } from '#src/mesh/crdt/lww.ts'
+import { MvRegister } from '#src/mesh/crdt/mv-register.ts'
+import { OrSet } from '#src/mesh/crdt/or-set.ts'
+import { VectorClock } from '#src/mesh/crdt/vector-clock.ts'
 import {
   type Replica,
   expectConvergence,

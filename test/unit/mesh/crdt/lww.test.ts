@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { type Json, jsonCodec } from '../../../../src/mesh/crdt/codecs.ts'
-import { LwwMap, LwwRegister } from '../../../../src/mesh/crdt/lww.ts'
+import { type Json, jsonCodec } from '#src/mesh/crdt/codecs.ts'
+import { LwwMap, LwwRegister } from '#src/mesh/crdt/lww.ts'
 
 function register(nanos: bigint, node: string, value: Json): LwwRegister<Json> {
   return new LwwRegister(jsonCodec, { nanos, node }, value)

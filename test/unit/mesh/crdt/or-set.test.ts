@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { OrSet } from '../../../../src/mesh/crdt/or-set.ts'
+import { OrSet } from '#src/mesh/crdt/or-set.ts'
 
 /** A reference OR-Set, with a tag for each add and a tombstone for each removed tag. */
 class NaiveSet {

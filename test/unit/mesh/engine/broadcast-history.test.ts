@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { BroadcastHistory } from '../../../../src/mesh/engine/broadcast-history.ts'
-import type { DigestRow, MemberRow, Piece } from '../../../../src/mesh/wire/messages.ts'
+import { BroadcastHistory } from '#src/mesh/engine/broadcast-history.ts'
+import type { DigestRow, MemberRow, Piece } from '#src/mesh/wire/messages.ts'
 
 const ROW: MemberRow = { name: 'a', address: 'a:1', generation: 3, incarnation: 0, status: 'alive' }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { NO_DELAY } from '../../../../src/lab/simulator/cluster/cluster-world.ts'
-import type { SimNode } from '../../../../src/lab/simulator/cluster/sim-node.ts'
+import { NO_DELAY } from '#src/lab/simulator/cluster/cluster-world.ts'
+import type { SimNode } from '#src/lab/simulator/cluster/sim-node.ts'
 import { toBytes, ObservedMesh } from './observed-mesh.ts'
 
 function broadcast(node: SimNode, name: string, ttl?: number): void {

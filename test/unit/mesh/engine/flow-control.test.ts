@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { NO_DELAY } from '../../../../src/lab/simulator/cluster/cluster-world.ts'
+import { NO_DELAY } from '#src/lab/simulator/cluster/cluster-world.ts'
 import { ObservedMesh } from './observed-mesh.ts'
 
 const SLOW = {

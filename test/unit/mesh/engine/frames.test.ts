@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { presetConfig } from '../../../../src/mesh/engine/config.ts'
-import { Engine } from '../../../../src/mesh/engine/engine.ts'
-import { hash32 } from '../../../../src/mesh/wire/hash32.ts'
-import { encodeFrame, FLAGS_OFFSET, TYPE_OFFSET, VERSION_OFFSET } from '../../../../src/mesh/wire/frame.ts'
-import type { MemberRow, Message } from '../../../../src/mesh/wire/messages.ts'
-import { changed, withValidHeader } from '../../../support/mesh-wire/frame-builders.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { presetConfig } from '#src/mesh/engine/config.ts'
+import { Engine } from '#src/mesh/engine/engine.ts'
+import { hash32 } from '#src/mesh/wire/hash32.ts'
+import { encodeFrame, FLAGS_OFFSET, TYPE_OFFSET, VERSION_OFFSET } from '#src/mesh/wire/frame.ts'
+import type { MemberRow, Message } from '#src/mesh/wire/messages.ts'
+import { changed, withValidHeader } from '#support/mesh-wire/frame-builders.ts'
 import { sentMessages, ObservedMesh } from './observed-mesh.ts'
 
 const MEMBERS = 4_000

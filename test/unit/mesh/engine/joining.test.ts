@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { presetConfig } from '../../../../src/mesh/engine/config.ts'
-import { Engine } from '../../../../src/mesh/engine/engine.ts'
-import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import type { MemberRow } from '../../../../src/mesh/wire/messages.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { presetConfig } from '#src/mesh/engine/config.ts'
+import { Engine } from '#src/mesh/engine/engine.ts'
+import { encodeFrame } from '#src/mesh/wire/frame.ts'
+import type { MemberRow } from '#src/mesh/wire/messages.ts'
 import { sentMessages, ObservedMesh } from './observed-mesh.ts'
 
 const CONFIG = presetConfig('local')

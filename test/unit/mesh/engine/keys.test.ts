@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { DEFAULT_STATE_OPTIONS } from '../../../../src/mesh/state/options.ts'
-import { NO_DELAY } from '../../../../src/lab/simulator/cluster/cluster-world.ts'
+import { DEFAULT_STATE_OPTIONS } from '#src/mesh/state/options.ts'
+import { NO_DELAY } from '#src/lab/simulator/cluster/cluster-world.ts'
 import { ObservedMesh } from './observed-mesh.ts'
 
 const GRACE_MS = 2_000

@@ -1,10 +1,10 @@
-import { type EngineConfig, presetConfig } from '../../../../src/mesh/engine/config.ts'
-import type { Effect, MeshEvent } from '../../../../src/mesh/engine/port.ts'
-import { decodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import type { Message } from '../../../../src/mesh/wire/messages.ts'
-import { ClusterWorld } from '../../../../src/lab/simulator/cluster/cluster-world.ts'
-import type { SimNode } from '../../../../src/lab/simulator/cluster/sim-node.ts'
-import type { LinkQuality } from '../../../../src/lab/simulator/world/links.ts'
+import { type EngineConfig, presetConfig } from '#src/mesh/engine/config.ts'
+import type { Effect, MeshEvent } from '#src/mesh/engine/port.ts'
+import { decodeFrame } from '#src/mesh/wire/frame.ts'
+import type { Message } from '#src/mesh/wire/messages.ts'
+import { ClusterWorld } from '#src/lab/simulator/cluster/cluster-world.ts'
+import type { SimNode } from '#src/lab/simulator/cluster/sim-node.ts'
+import type { LinkQuality } from '#src/lab/simulator/world/links.ts'
 
 export interface MeshKind {
   readonly nodes: number

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { QueuedWrites } from '../../../../src/mesh/engine/flow-control.ts'
-import { Outbox, Overload } from '../../../../src/mesh/engine/deps.ts'
+import { QueuedWrites } from '#src/mesh/engine/flow-control.ts'
+import { Outbox, Overload } from '#src/mesh/engine/deps.ts'
 
 describe('queued writes', () => {
   it('keep the latest value of each key, in the order in which the keys were first written', () => {

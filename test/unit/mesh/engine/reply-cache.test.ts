@@ -4,7 +4,7 @@ import {
   ReplyCache,
   MAX_CACHED_REPLY_BYTES,
   MAX_CACHED_REQUESTS,
-} from '../../../../src/mesh/engine/requests.ts'
+} from '#src/mesh/engine/requests.ts'
 
 const replyOfSize = (size: number): CachedReply => ({ ok: true, bytes: new Uint8Array(size) })
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { NO_DELAY } from '../../../../src/lab/simulator/cluster/cluster-world.ts'
-import type { SimNode } from '../../../../src/lab/simulator/cluster/sim-node.ts'
-import type { LinkQuality } from '../../../../src/lab/simulator/world/links.ts'
-import { messageType } from '../../../../src/mesh/wire/frame.ts'
+import { NO_DELAY } from '#src/lab/simulator/cluster/cluster-world.ts'
+import type { SimNode } from '#src/lab/simulator/cluster/sim-node.ts'
+import type { LinkQuality } from '#src/lab/simulator/world/links.ts'
+import { messageType } from '#src/mesh/wire/frame.ts'
 import { toBytes, ObservedMesh } from './observed-mesh.ts'
 
 /** Creates a mesh in which each node replies to every request with its own name in uppercase. */

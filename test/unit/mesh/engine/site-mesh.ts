@@ -1,8 +1,8 @@
-import { seededStream } from '../../../../src/base/rng.ts'
-import { clockMs, drawClock, SimNode } from '../../../../src/lab/simulator/cluster/sim-node.ts'
-import { Scheduler } from '../../../../src/lab/simulator/world/scheduler.ts'
-import { presetConfig } from '../../../../src/mesh/engine/config.ts'
-import { Engine } from '../../../../src/mesh/engine/engine.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { clockMs, drawClock, SimNode } from '#src/lab/simulator/cluster/sim-node.ts'
+import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { presetConfig } from '#src/mesh/engine/config.ts'
+import { Engine } from '#src/mesh/engine/engine.ts'
 
 const ROUND_TRIPS_MS: Readonly<Record<string, number>> = { 'eu us': 80, 'asia us': 150, 'asia eu': 220 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { UpdateRate } from '../../../../src/mesh/engine/flow-control.ts'
+import { UpdateRate } from '#src/mesh/engine/flow-control.ts'
 
 const OPTIONS = {
   maxPerSecond: 1_000,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { HashRing, MAX_VIRTUAL_NODES } from '../../../../src/mesh/membership/hash-ring.ts'
+import { HashRing, MAX_VIRTUAL_NODES } from '#src/mesh/membership/hash-ring.ts'
 
 const KEYS = Array.from({ length: 10_000 }, (_, index) => `player-${index}`)
 const names = (count: number) => Array.from({ length: count }, (_, index) => `node-${index}`)

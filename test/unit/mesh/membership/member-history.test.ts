@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { DuplicateNames, MAX_CONTESTED_NAMES } from '../../../../src/mesh/membership/duplicate-name.ts'
-import { FlapDamping } from '../../../../src/mesh/membership/suspicion.ts'
-import { Healing } from '../../../../src/mesh/membership/healing.ts'
-import { MemberTable } from '../../../../src/mesh/membership/member-table.ts'
-import type { MemberRow } from '../../../../src/mesh/wire/messages.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { DuplicateNames, MAX_CONTESTED_NAMES } from '#src/mesh/membership/duplicate-name.ts'
+import { FlapDamping } from '#src/mesh/membership/suspicion.ts'
+import { Healing } from '#src/mesh/membership/healing.ts'
+import { MemberTable } from '#src/mesh/membership/member-table.ts'
+import type { MemberRow } from '#src/mesh/wire/messages.ts'
 
 function row(name: string, changes: Partial<MemberRow> = {}): MemberRow {
   return { name, address: `${name}:1`, generation: 5, incarnation: 0, status: 'alive', ...changes }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import { array, assert, constantFrom, infiniteStream, integer, nat, property, record } from 'fast-check'
-import { MemberTable } from '../../../../src/mesh/membership/member-table.ts'
-import { merge } from '../../../../src/mesh/membership/merge.ts'
-import type { MemberRow, MemberStatus } from '../../../../src/mesh/wire/messages.ts'
+import { MemberTable } from '#src/mesh/membership/member-table.ts'
+import { merge } from '#src/mesh/membership/merge.ts'
+import type { MemberRow, MemberStatus } from '#src/mesh/wire/messages.ts'
 
 const SELF = row('self', 'alive', { generation: 7, incarnation: 4 })
 

@@ -1,17 +1,11 @@
-import { fnv1a, type RandomStream } from '../../../../src/base/rng.ts'
-import {
-  arcMembers,
-  split,
-  wholeRing,
-  type Child,
-  type RingNode,
-} from '../../../../src/mesh/broadcast/spread.ts'
-import { isLive } from '../../../../src/mesh/membership/member-table.ts'
-import { Membership, type MembershipCommand } from '../../../../src/mesh/membership/membership.ts'
-import { compareClaims, type MergeOutcome } from '../../../../src/mesh/membership/merge.ts'
-import { sample } from '../../../../src/mesh/membership/sample.ts'
-import type { MembershipOptions } from '../../../../src/mesh/membership/membership.ts'
-import type { MemberRow } from '../../../../src/mesh/wire/messages.ts'
+import { fnv1a, type RandomStream } from '#src/base/rng.ts'
+import { arcMembers, split, wholeRing, type Child, type RingNode } from '#src/mesh/broadcast/spread.ts'
+import { isLive } from '#src/mesh/membership/member-table.ts'
+import { Membership, type MembershipCommand } from '#src/mesh/membership/membership.ts'
+import { compareClaims, type MergeOutcome } from '#src/mesh/membership/merge.ts'
+import { sample } from '#src/mesh/membership/sample.ts'
+import type { MembershipOptions } from '#src/mesh/membership/membership.ts'
+import type { MemberRow } from '#src/mesh/wire/messages.ts'
 
 export type MeshFrame =
   | { kind: 'ping'; seq: number; hash: number; suspicion: MemberRow | undefined }

@@ -1,7 +1,7 @@
-import { seededStream, type RandomStream } from '../../../../src/base/rng.ts'
-import type { FailureDetector } from '../../../../src/mesh/membership/failure-detector.ts'
-import type { MergeOutcome } from '../../../../src/mesh/membership/merge.ts'
-import { TIMING_PRESETS, type TimingPreset } from '../../../../src/mesh/membership/timing.ts'
+import { seededStream, type RandomStream } from '#src/base/rng.ts'
+import type { FailureDetector } from '#src/mesh/membership/failure-detector.ts'
+import type { MergeOutcome } from '#src/mesh/membership/merge.ts'
+import { TIMING_PRESETS, type TimingPreset } from '#src/mesh/membership/timing.ts'
 import { MeshNode, type MeshFrame } from './mesh-node.ts'
 import { MeshQueue } from './mesh-queue.ts'
 

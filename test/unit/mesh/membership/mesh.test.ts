@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { PhiAccrual } from '../../../../src/mesh/membership/phi-accrual.ts'
+import { PhiAccrual } from '#src/mesh/membership/phi-accrual.ts'
 import { MeshWorld, type MeshOptions } from './mesh-world.ts'
 
 const WARM_UP_MS = 5_000

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { MemberTable, monitoredPeer } from '../../../../src/mesh/membership/member-table.ts'
-import type { MemberRow, MemberStatus } from '../../../../src/mesh/wire/messages.ts'
+import { MemberTable, monitoredPeer } from '#src/mesh/membership/member-table.ts'
+import type { MemberRow, MemberStatus } from '#src/mesh/wire/messages.ts'
 
 const NAMES = Array.from({ length: 9 }, (_, index) => `node-${index}`)
 

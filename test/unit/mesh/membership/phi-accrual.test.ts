@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { between, seededStream } from '../../../../src/base/rng.ts'
-import { minusLog10Tail, phi, PhiAccrual } from '../../../../src/mesh/membership/phi-accrual.ts'
+import { between, seededStream } from '#src/base/rng.ts'
+import { minusLog10Tail, phi, PhiAccrual } from '#src/mesh/membership/phi-accrual.ts'
 
 /** Reference values of -log10 P(Z > z), computed with 30-digit precision. */
 const KNOWN: ReadonlyArray<readonly [z: number, phi: number]> = [

@@ -4,8 +4,8 @@ import {
   MAX_RELAYED_PROBES,
   ProbeCycle,
   type ProbePlan,
-} from '../../../../src/mesh/membership/probe-cycle.ts'
-import { MAX_SENT_PINGS, SentPings } from '../../../../src/mesh/membership/round-trip.ts'
+} from '#src/mesh/membership/probe-cycle.ts'
+import { MAX_SENT_PINGS, SentPings } from '#src/mesh/membership/round-trip.ts'
 
 const PLAN: ProbePlan = { directMs: 50, indirectMs: 100, chooseRelays: () => ['r1', 'r2', 'r3'] }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { ProbeOrder, sample, shuffle } from '../../../../src/mesh/membership/sample.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { ProbeOrder, sample, shuffle } from '#src/mesh/membership/sample.ts'
 
 /** Chi-square critical values at the 99.9% level, by degrees of freedom. */
 const CHI_SQUARE_LIMIT = { 9: 27.88, 23: 49.73 }

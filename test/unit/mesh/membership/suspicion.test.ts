@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { suspicionMs, Suspicions } from '../../../../src/mesh/membership/suspicion.ts'
+import { suspicionMs, Suspicions } from '#src/mesh/membership/suspicion.ts'
 
 const TIMEOUTS = { minMs: 1_000, maxMs: 5_000, confirmations: 3 }
 const pingTimeoutMs = () => 100

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { SwimDetector } from '../../../../src/mesh/membership/failure-detector.ts'
+import { SwimDetector } from '#src/mesh/membership/failure-detector.ts'
 
 describe('the SWIM failure detector', () => {
   it('suspects a peer from the first missed probe until a heartbeat', () => {

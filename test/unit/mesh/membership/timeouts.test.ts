@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
-import { LocalHealth, MAX_HEALTH_SCORE, StallDetector } from '../../../../src/mesh/membership/local-health.ts'
-import { RoundTrips, smooth } from '../../../../src/mesh/membership/round-trip.ts'
+import { LocalHealth, MAX_HEALTH_SCORE, StallDetector } from '#src/mesh/membership/local-health.ts'
+import { RoundTrips, smooth } from '#src/mesh/membership/round-trip.ts'
 import {
   indirectProbeTimeoutMs,
   probeTimeoutMs,
   suspicionTimeouts,
   TIMING_PRESETS,
-} from '../../../../src/mesh/membership/timing.ts'
+} from '#src/mesh/membership/timing.ts'
 
 const { local, lan, wan } = TIMING_PRESETS
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { advertisedAddress } from '../../../../src/mesh/sdk/create-node.ts'
+import { advertisedAddress } from '#src/mesh/sdk/create-node.ts'
 
 const interfaces = () => ['203.0.113.9', '192.168.1.5', 'fd00::5', '127.0.0.1']
 

@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals'
 import { setImmediate as tick } from 'node:timers/promises'
-import { createNode } from '../../../../src/mesh/sdk/index.ts'
-import { MemoryHub } from '../../../../src/mesh/transport/memory.ts'
-import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import { type JoinRejection, NEWEST_VERSION } from '../../../../src/mesh/wire/messages.ts'
+import { createNode } from '#src/mesh/sdk/index.ts'
+import { MemoryHub } from '#src/mesh/transport/memory.ts'
+import { encodeFrame } from '#src/mesh/wire/frame.ts'
+import { type JoinRejection, NEWEST_VERSION } from '#src/mesh/wire/messages.ts'
 
 it('[SDK-20] a node that restarts to reclaim its name closes if the other process with that name is still alive', async () => {
   const hub = new MemoryHub()

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { GENERATION_FILE, Generations } from '../../../../src/mesh/sdk/generations.ts'
+import { GENERATION_FILE, Generations } from '#src/mesh/sdk/generations.ts'
 
 describe("a node's generation", () => {
   let folder = ''

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { JoinError } from '../../../../src/mesh/sdk/errors.ts'
-import { type JoinOptions, Joins, MAX_OPEN_JOINS, SETTLE_MS } from '../../../../src/mesh/sdk/joins.ts'
+import { JoinError } from '#src/mesh/sdk/errors.ts'
+import { type JoinOptions, Joins, MAX_OPEN_JOINS, SETTLE_MS } from '#src/mesh/sdk/joins.ts'
 import { ManualTimers } from './manual-timers.ts'
 
 const SELF = '10.0.0.9:1'

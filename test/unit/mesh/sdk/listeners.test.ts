@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import type { KeyChange } from '../../../../src/mesh/sdk/node-event.ts'
-import { Listeners, MAX_LISTENERS, PrefixListeners } from '../../../../src/mesh/sdk/listeners.ts'
+import type { KeyChange } from '#src/mesh/sdk/node-event.ts'
+import { Listeners, MAX_LISTENERS, PrefixListeners } from '#src/mesh/sdk/listeners.ts'
 
 describe('a listener list', () => {
   it('[BUG-11] calls listeners in order, once per registration, until they are removed', () => {

@@ -1,4 +1,4 @@
-import type { SetTimer } from '../../../../src/base/runtime-port.ts'
+import type { SetTimer } from '#src/base/runtime-port.ts'
 
 /** Timers that fire only when the test triggers them. */
 export class ManualTimers {

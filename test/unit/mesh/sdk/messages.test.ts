@@ -1,12 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { Broadcasts, MAX_WAITING_BROADCASTS } from '../../../../src/mesh/sdk/broadcasts.ts'
-import { encodeBody, checkName, Payload } from '../../../../src/mesh/sdk/messages.ts'
-import {
-  QueryHandlers,
-  MAX_OPEN_QUERIES,
-  MAX_RUNNING_HANDLERS,
-  Queries,
-} from '../../../../src/mesh/sdk/queries.ts'
+import { Broadcasts, MAX_WAITING_BROADCASTS } from '#src/mesh/sdk/broadcasts.ts'
+import { encodeBody, checkName, Payload } from '#src/mesh/sdk/messages.ts'
+import { QueryHandlers, MAX_OPEN_QUERIES, MAX_RUNNING_HANDLERS, Queries } from '#src/mesh/sdk/queries.ts'
 import { ManualTimers } from './manual-timers.ts'
 
 const NO_BYTES = new Uint8Array()

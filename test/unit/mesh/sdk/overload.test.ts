@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
-import { presetConfig } from '../../../../src/mesh/engine/config.ts'
-import { createNode, OverloadedError } from '../../../../src/mesh/sdk/index.ts'
-import { MemoryHub } from '../../../../src/mesh/transport/memory.ts'
+import { presetConfig } from '#src/mesh/engine/config.ts'
+import { createNode, OverloadedError } from '#src/mesh/sdk/index.ts'
+import { MemoryHub } from '#src/mesh/transport/memory.ts'
 import { ManualTimers } from './manual-timers.ts'
 
 it('[MESH-42] a flood of rejected writes emits one event when it starts and one when it ends', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { GCounter } from '../../../../src/mesh/crdt/counters.ts'
-import { ADOPTER_ONLY_MS, findAdopter, SharedKeys } from '../../../../src/mesh/sdk/shared-keys.ts'
-import { gCounter } from '../../../../src/mesh/shared/value-types.ts'
-import type { Entry, MemberRow } from '../../../../src/mesh/wire/messages.ts'
+import { GCounter } from '#src/mesh/crdt/counters.ts'
+import { ADOPTER_ONLY_MS, findAdopter, SharedKeys } from '#src/mesh/sdk/shared-keys.ts'
+import { gCounter } from '#src/mesh/shared/value-types.ts'
+import type { Entry, MemberRow } from '#src/mesh/wire/messages.ts'
 
 /** Creates the shared keys for one node, with a fake key space and a manual clock. */
 function createKeys(self: string) {

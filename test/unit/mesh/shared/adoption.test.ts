@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { GCounter } from '../../../../src/mesh/crdt/counters.ts'
-import { gCounter, lwwJson } from '../../../../src/mesh/shared/value-types.ts'
-import { MAX_MAINTENANCE_WRITES } from '../../../../src/mesh/shared/shared-values.ts'
+import { GCounter } from '#src/mesh/crdt/counters.ts'
+import { gCounter, lwwJson } from '#src/mesh/shared/value-types.ts'
+import { MAX_MAINTENANCE_WRITES } from '#src/mesh/shared/shared-values.ts'
 import { SmallMesh, SmallNode, seenBy, to } from './small-mesh.ts'
 
 function meshWithFlagAtC(): SmallMesh {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { GCounter, PnCounter } from '../../../../src/mesh/crdt/counters.ts'
-import { OrSet } from '../../../../src/mesh/crdt/or-set.ts'
-import { gCounter, livePnCounter, lwwJson, orSet } from '../../../../src/mesh/shared/value-types.ts'
-import type { SharedOutcome } from '../../../../src/mesh/shared/shared-values.ts'
+import { GCounter, PnCounter } from '#src/mesh/crdt/counters.ts'
+import { OrSet } from '#src/mesh/crdt/or-set.ts'
+import { gCounter, livePnCounter, lwwJson, orSet } from '#src/mesh/shared/value-types.ts'
+import type { SharedOutcome } from '#src/mesh/shared/shared-values.ts'
 import { SmallMesh, SmallNode, seenBy, to } from './small-mesh.ts'
 
 const NAMES = ['a', 'b', 'c'] as const

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { DEFAULT_MAX_DRIFT_NANOS } from '../../../../src/mesh/crdt/hlc.ts'
-import { lwwJson } from '../../../../src/mesh/shared/value-types.ts'
+import { DEFAULT_MAX_DRIFT_NANOS } from '#src/mesh/crdt/hlc.ts'
+import { lwwJson } from '#src/mesh/shared/value-types.ts'
 import { DAY_NANOS, SmallMesh, to } from './small-mesh.ts'
 
 /** Creates a mesh in which node c's clock is one day ahead. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { GCounter } from '../../../../src/mesh/crdt/counters.ts'
-import { gCounter, lwwJson } from '../../../../src/mesh/shared/value-types.ts'
+import { GCounter } from '#src/mesh/crdt/counters.ts'
+import { gCounter, lwwJson } from '#src/mesh/shared/value-types.ts'
 import { DAY_NANOS, SmallMesh, to } from './small-mesh.ts'
 
 function flagOfA(): SmallMesh {

@@ -1,14 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { GCounter, PnCounter } from '../../../../src/mesh/crdt/counters.ts'
-import { OrSet } from '../../../../src/mesh/crdt/or-set.ts'
-import {
-  gCounter,
-  liveJson,
-  livePnCounter,
-  lwwJson,
-  maximum,
-  orSet,
-} from '../../../../src/mesh/shared/value-types.ts'
+import { GCounter, PnCounter } from '#src/mesh/crdt/counters.ts'
+import { OrSet } from '#src/mesh/crdt/or-set.ts'
+import { gCounter, liveJson, livePnCounter, lwwJson, maximum, orSet } from '#src/mesh/shared/value-types.ts'
 import { SmallMesh, to } from './small-mesh.ts'
 
 function three(): SmallMesh {

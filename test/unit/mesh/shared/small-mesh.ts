@@ -1,12 +1,8 @@
-import { HybridClock, type Stamp } from '../../../../src/mesh/crdt/hlc.ts'
-import { type Json, jsonCodec } from '../../../../src/mesh/crdt/codecs.ts'
-import { LwwRegister } from '../../../../src/mesh/crdt/lww.ts'
-import {
-  type SharedOutcome,
-  SharedValues,
-  type SharedWrite,
-} from '../../../../src/mesh/shared/shared-values.ts'
-import { ValueTypes } from '../../../../src/mesh/shared/value-types.ts'
+import { HybridClock, type Stamp } from '#src/mesh/crdt/hlc.ts'
+import { type Json, jsonCodec } from '#src/mesh/crdt/codecs.ts'
+import { LwwRegister } from '#src/mesh/crdt/lww.ts'
+import { type SharedOutcome, SharedValues, type SharedWrite } from '#src/mesh/shared/shared-values.ts'
+import { ValueTypes } from '#src/mesh/shared/value-types.ts'
 
 export const DAY_NANOS = 86_400_000_000_000n
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { lwwJson, maximum, type ValueType, ValueTypes } from '../../../../src/mesh/shared/value-types.ts'
+import { lwwJson, maximum, type ValueType, ValueTypes } from '#src/mesh/shared/value-types.ts'
 import { SmallNode, to } from './small-mesh.ts'
 
 /** An example of a custom type: a set of letters that merges by union. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import type { Piece } from '../../../../src/mesh/wire/messages.ts'
+import type { Piece } from '#src/mesh/wire/messages.ts'
 import { bytes, must, send, visibleValues, createState, TEST_OPTIONS, wholePiece } from './replicas.ts'
 
 /** Returns one piece per write, as the engine would push them. */

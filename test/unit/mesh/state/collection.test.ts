@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import type { MeshState } from '../../../../src/mesh/state/mesh-state.ts'
-import type { Version } from '../../../../src/mesh/state/versions.ts'
+import type { MeshState } from '#src/mesh/state/mesh-state.ts'
+import type { Version } from '#src/mesh/state/versions.ts'
 import {
   bytes,
   must,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { DigestSum, type LiveRow } from '../../../../src/mesh/state/digest-sum.ts'
+import { DigestSum, type LiveRow } from '#src/mesh/state/digest-sum.ts'
 import { bytes, send, createState } from './replicas.ts'
 
 const ROW: LiveRow = { generation: 1, incarnation: 0, status: 'alive' }

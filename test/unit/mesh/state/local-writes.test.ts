@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
+import { MAX_VALUE_BYTES } from '#src/mesh/wire/limits.ts'
 import { bytes, must, visibleValues, createState, TEST_OPTIONS, text, wholePiece } from './replicas.ts'
 
 describe('local writes', () => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { DELTA_OVERHEAD } from '../../../../src/mesh/wire/bodies.ts'
-import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import { MAX_FRAME_BYTES } from '../../../../src/mesh/wire/limits.ts'
-import type { Version } from '../../../../src/mesh/state/versions.ts'
+import { DELTA_OVERHEAD } from '#src/mesh/wire/bodies.ts'
+import { encodeFrame } from '#src/mesh/wire/frame.ts'
+import { MAX_FRAME_BYTES } from '#src/mesh/wire/limits.ts'
+import type { Version } from '#src/mesh/state/versions.ts'
 import { bytes, digestRows, send, visibleValues, createState } from './replicas.ts'
 
 const NOTHING: ReadonlyMap<string, Version> = new Map()

@@ -1,10 +1,10 @@
 import { expect } from '@jest/globals'
-import { assert } from '../../../../src/base/errors.ts'
-import type { PieceOrder } from '../../../../src/mesh/state/choose-pieces.ts'
-import { MeshState } from '../../../../src/mesh/state/mesh-state.ts'
-import type { StateOptions } from '../../../../src/mesh/state/options.ts'
-import type { Version } from '../../../../src/mesh/state/versions.ts'
-import type { Entry, Piece } from '../../../../src/mesh/wire/messages.ts'
+import { assert } from '#src/base/errors.ts'
+import type { PieceOrder } from '#src/mesh/state/choose-pieces.ts'
+import { MeshState } from '#src/mesh/state/mesh-state.ts'
+import type { StateOptions } from '#src/mesh/state/options.ts'
+import type { Version } from '#src/mesh/state/versions.ts'
+import type { Entry, Piece } from '#src/mesh/wire/messages.ts'
 import { bytes, must, digestRows, visibleValues } from './replicas.ts'
 
 export type Action =

@@ -1,9 +1,9 @@
 import { expect } from '@jest/globals'
-import type { PieceOrder } from '../../../../src/mesh/state/choose-pieces.ts'
-import { type Applied, MeshState } from '../../../../src/mesh/state/mesh-state.ts'
-import { DEFAULT_STATE_OPTIONS, type StateOptions } from '../../../../src/mesh/state/options.ts'
-import type { Version } from '../../../../src/mesh/state/versions.ts'
-import type { Entry, Piece } from '../../../../src/mesh/wire/messages.ts'
+import type { PieceOrder } from '#src/mesh/state/choose-pieces.ts'
+import { type Applied, MeshState } from '#src/mesh/state/mesh-state.ts'
+import { DEFAULT_STATE_OPTIONS, type StateOptions } from '#src/mesh/state/options.ts'
+import type { Version } from '#src/mesh/state/versions.ts'
+import type { Entry, Piece } from '#src/mesh/wire/messages.ts'
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()

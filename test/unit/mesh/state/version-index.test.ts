@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { VersionIndex } from '../../../../src/mesh/state/versions.ts'
-import type { Entry } from '../../../../src/mesh/wire/messages.ts'
+import { VersionIndex } from '#src/mesh/state/versions.ts'
+import type { Entry } from '#src/mesh/wire/messages.ts'
 
 const createEntry = (version: number): Entry => ({
   key: `${version}`,

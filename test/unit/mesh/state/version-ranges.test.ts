@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { VersionRanges } from '../../../../src/mesh/state/versions.ts'
+import { VersionRanges } from '#src/mesh/state/versions.ts'
 
 describe('version ranges', () => {
   it('track which versions they contain and where a contiguous range ends', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import type { MeshState } from '../../../../src/mesh/state/mesh-state.ts'
-import { decodeFrame, encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import type { Delta } from '../../../../src/mesh/wire/messages.ts'
+import type { MeshState } from '#src/mesh/state/mesh-state.ts'
+import { decodeFrame, encodeFrame } from '#src/mesh/wire/frame.ts'
+import type { Delta } from '#src/mesh/wire/messages.ts'
 import { bytes, must, piecesFrom, digestRows, send, createState } from './replicas.ts'
 
 const NAMES = ['A', 'B', 'C', 'D', 'X', 'Y', 'one', 'two']

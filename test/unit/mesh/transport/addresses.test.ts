@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { formatAddress, isAddress, parseAddress } from '../../../../src/mesh/transport/addresses.ts'
+import { formatAddress, isAddress, parseAddress } from '#src/mesh/transport/addresses.ts'
 
 describe('the address parser', () => {
   it('reads a host and a port, with brackets around IPv6 hosts', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../src/base/rng.ts'
-import { Backoff, backoffMs } from '../../../../src/mesh/transport/peer.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { Backoff, backoffMs } from '#src/mesh/transport/peer.ts'
 
 describe('the reconnect backoff', () => {
   it('doubles from 100 ms to 10 s', () => {

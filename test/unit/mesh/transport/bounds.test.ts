@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { Admission, type Admitted } from '../../../../src/mesh/transport/listener.ts'
-import { SendQueue } from '../../../../src/mesh/transport/send-queue.ts'
-import { prefersNewLink } from '../../../../src/mesh/transport/link.ts'
-import { TokenBucket } from '../../../../src/mesh/transport/link-streams.ts'
+import { Admission, type Admitted } from '#src/mesh/transport/listener.ts'
+import { SendQueue } from '#src/mesh/transport/send-queue.ts'
+import { prefersNewLink } from '#src/mesh/transport/link.ts'
+import { TokenBucket } from '#src/mesh/transport/link-streams.ts'
 
 const bytes = (length: number) => new Uint8Array(length)
 

@@ -1,5 +1,5 @@
-import type { EngineEffect, EngineInput, MeshEngine } from '../../../../src/mesh/engine/port.ts'
-import type { HostTimers } from '../../../../src/mesh/transport/host.ts'
+import type { EngineEffect, EngineInput, MeshEngine } from '#src/mesh/engine/port.ts'
+import type { HostTimers } from '#src/mesh/transport/host.ts'
 
 export interface EchoCommand {
   readonly kind: 'echo'

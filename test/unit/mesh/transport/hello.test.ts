@@ -5,7 +5,7 @@ import {
   HelloReader,
   type HelloResult,
   checkHello,
-} from '../../../../src/mesh/transport/hello.ts'
+} from '#src/mesh/transport/hello.ts'
 
 const HELLO: Hello = {
   oldestVersion: 1,

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals'
-import { EngineHost, MAX_WAITING_INPUTS } from '../../../../src/mesh/transport/host.ts'
-import { MemoryHub } from '../../../../src/mesh/transport/memory.ts'
-import type { TransportHandler } from '../../../../src/mesh/transport/transport.ts'
+import { EngineHost, MAX_WAITING_INPUTS } from '#src/mesh/transport/host.ts'
+import { MemoryHub } from '#src/mesh/transport/memory.ts'
+import type { TransportHandler } from '#src/mesh/transport/transport.ts'
 import { FakeEngine, FakeTimers, type EchoCommand } from './fake-engine.ts'
 
 const echo = (text: string): EchoCommand => ({ kind: 'echo', text })

@@ -4,7 +4,7 @@ import {
   needsResolving,
   NETWORK_TYPES,
   networkMismatch,
-} from '../../../../src/mesh/transport/addresses.ts'
+} from '#src/mesh/transport/addresses.ts'
 
 const allowedTypes = (host: string) =>
   NETWORK_TYPES.filter((type) => networkMismatch(type, host) === undefined)

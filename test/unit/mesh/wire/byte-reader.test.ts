@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { ByteReader } from '../../../../src/mesh/wire/byte-reader.ts'
-import { ByteWriter, varintSize } from '../../../../src/mesh/wire/byte-writer.ts'
-import { isKey, utf8Length } from '../../../../src/mesh/wire/strings.ts'
-import { anyString } from '../../../support/any-string.ts'
+import { ByteReader } from '#src/mesh/wire/byte-reader.ts'
+import { ByteWriter, varintSize } from '#src/mesh/wire/byte-writer.ts'
+import { isKey, utf8Length } from '#src/mesh/wire/strings.ts'
+import { anyString } from '#support/any-string.ts'
 
 const MAX = Number.MAX_SAFE_INTEGER
 const LIMIT = 1_000

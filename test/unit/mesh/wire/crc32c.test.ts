@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { crc32c } from '../../../../src/mesh/wire/crc32c.ts'
+import { crc32c } from '#src/mesh/wire/crc32c.ts'
 
 const ascending = Uint8Array.from({ length: 32 }, (_, index) => index)
 

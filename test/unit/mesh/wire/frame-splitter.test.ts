@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { FrameSplitter } from '../../../../src/mesh/wire/frame-splitter.ts'
-import { decodeFrame, encodeFrame, type FrameError, LENGTH_OFFSET } from '../../../../src/mesh/wire/frame.ts'
-import { MAX_FRAME_BYTES } from '../../../../src/mesh/wire/limits.ts'
-import { changed } from '../../../support/mesh-wire/frame-builders.ts'
-import { readGoldenFrames } from '../../../support/mesh-wire/golden-frames.ts'
+import { FrameSplitter } from '#src/mesh/wire/frame-splitter.ts'
+import { decodeFrame, encodeFrame, type FrameError, LENGTH_OFFSET } from '#src/mesh/wire/frame.ts'
+import { MAX_FRAME_BYTES } from '#src/mesh/wire/limits.ts'
+import { changed } from '#support/mesh-wire/frame-builders.ts'
+import { readGoldenFrames } from '#support/mesh-wire/golden-frames.ts'
 import { GOLDEN_MESSAGES } from './golden-messages.ts'
 
 const golden = [...readGoldenFrames().values()]

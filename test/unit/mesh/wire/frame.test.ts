@@ -7,11 +7,11 @@ import {
   LENGTH_OFFSET,
   TYPE_OFFSET,
   VERSION_OFFSET,
-} from '../../../../src/mesh/wire/frame.ts'
-import { MAX_FRAME_BYTES, MAX_VALUE_BYTES } from '../../../../src/mesh/wire/limits.ts'
-import type { Message } from '../../../../src/mesh/wire/messages.ts'
-import { changed, buildFrame, withValidHeader } from '../../../support/mesh-wire/frame-builders.ts'
-import { readGoldenFrames } from '../../../support/mesh-wire/golden-frames.ts'
+} from '#src/mesh/wire/frame.ts'
+import { MAX_FRAME_BYTES, MAX_VALUE_BYTES } from '#src/mesh/wire/limits.ts'
+import type { Message } from '#src/mesh/wire/messages.ts'
+import { changed, buildFrame, withValidHeader } from '#support/mesh-wire/frame-builders.ts'
+import { readGoldenFrames } from '#support/mesh-wire/golden-frames.ts'
 
 const ack: Message = { type: 'ack', seq: 1, incarnation: 0 }
 const frame = encodeFrame(ack, 1)

@@ -4,8 +4,8 @@ import {
   MAX_KEY_BYTES,
   MAX_NAME_LENGTH,
   MAX_VALUE_TYPE,
-} from '../../../../src/mesh/wire/limits.ts'
-import type { DigestRow, Entry, MemberRow, Message, Piece } from '../../../../src/mesh/wire/messages.ts'
+} from '#src/mesh/wire/limits.ts'
+import type { DigestRow, Entry, MemberRow, Message, Piece } from '#src/mesh/wire/messages.ts'
 
 const MAX = Number.MAX_SAFE_INTEGER
 const MAX32 = 0xffff_ffff

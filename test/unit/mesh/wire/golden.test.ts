@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { MESSAGE_TYPES } from '../../../../src/mesh/wire/bodies.ts'
-import { decodeFrame, encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import { readGoldenFrames } from '../../../support/mesh-wire/golden-frames.ts'
+import { MESSAGE_TYPES } from '#src/mesh/wire/bodies.ts'
+import { decodeFrame, encodeFrame } from '#src/mesh/wire/frame.ts'
+import { readGoldenFrames } from '#support/mesh-wire/golden-frames.ts'
 import { GOLDEN_MESSAGES } from './golden-messages.ts'
 
 const frames = readGoldenFrames()

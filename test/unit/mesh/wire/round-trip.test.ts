@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { decodeFrame, encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import { ARBITRARY_MESSAGES } from '../../../support/mesh-wire/arbitrary-messages.ts'
+import { decodeFrame, encodeFrame } from '#src/mesh/wire/frame.ts'
+import { ARBITRARY_MESSAGES } from '#support/mesh-wire/arbitrary-messages.ts'
 
 const RUNS = 300
 

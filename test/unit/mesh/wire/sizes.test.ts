@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { DELTA_OVERHEAD } from '../../../../src/mesh/wire/bodies.ts'
-import { digestRowSize, entrySize, memberRowSize, pieceOverhead } from '../../../../src/mesh/wire/records.ts'
-import { encodeFrame } from '../../../../src/mesh/wire/frame.ts'
-import type { Delta, Entry, Piece } from '../../../../src/mesh/wire/messages.ts'
-import { ARBITRARY_DELTA } from '../../../support/mesh-wire/arbitrary-messages.ts'
+import { DELTA_OVERHEAD } from '#src/mesh/wire/bodies.ts'
+import { digestRowSize, entrySize, memberRowSize, pieceOverhead } from '#src/mesh/wire/records.ts'
+import { encodeFrame } from '#src/mesh/wire/frame.ts'
+import type { Delta, Entry, Piece } from '#src/mesh/wire/messages.ts'
+import { ARBITRARY_DELTA } from '#support/mesh-wire/arbitrary-messages.ts'
 
 /** Estimates can be too high by one count and one version gap per piece, plus three counts per frame. */
 const MAX_OVERESTIMATE_PER_PIECE = 1 + 7

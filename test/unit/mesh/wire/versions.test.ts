@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { decodeFrame, encodeFrame, VERSION_OFFSET } from '../../../../src/mesh/wire/frame.ts'
+import { decodeFrame, encodeFrame, VERSION_OFFSET } from '#src/mesh/wire/frame.ts'
 import {
   commonVersion,
   type Join,
@@ -8,8 +8,8 @@ import {
   NEWEST_VERSION,
   OLDEST_VERSION,
   SUPPORTED_VERSIONS,
-} from '../../../../src/mesh/wire/messages.ts'
-import { changed, withValidHeader } from '../../../support/mesh-wire/frame-builders.ts'
+} from '#src/mesh/wire/messages.ts'
+import { changed, withValidHeader } from '#support/mesh-wire/frame-builders.ts'
 
 const row = { name: 'a', address: 'a:1', generation: 1, incarnation: 0, status: 'alive' } as const
 const rejected: JoinRejected = {

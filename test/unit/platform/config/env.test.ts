@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { readEnvironment } from '../../../../src/platform/config/env.ts'
-import { findUnreadableFiles } from '../../../../src/backend/config/cross-variable-rules.ts'
+import { readEnvironment } from '#src/platform/config/env.ts'
+import { findUnreadableFiles } from '#src/backend/config/cross-variable-rules.ts'
 
 let folder: string
 

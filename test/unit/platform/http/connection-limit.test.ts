@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { EventEmitter } from 'node:events'
-import { ConnectionLimit } from '../../../../src/platform/http/connection-limit.ts'
+import { ConnectionLimit } from '#src/platform/http/connection-limit.ts'
 
 class FakeConnection extends EventEmitter {
   writableLength = 0

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { RequestHandler } from 'express'
 import request from 'supertest'
-import { createRouter, methodNotAllowed, RESPOND_TO_OPTIONS } from '../../../../src/platform/http/express.ts'
+import { createRouter, methodNotAllowed, RESPOND_TO_OPTIONS } from '#src/platform/http/express.ts'
 import { testApp } from './test-app.ts'
 
 const ok: RequestHandler = (_req, res) => void res.json({})

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../src/base/logger-port.ts'
-import type { RequestLocals } from '../../../../src/platform/http/locals.ts'
-import { openContext } from '../../../../src/platform/http/middleware/request-context.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { RequestLocals } from '#src/platform/http/locals.ts'
+import { openContext } from '#src/platform/http/middleware/request-context.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 function createContext() {
   const deps = { runtime: manualRuntime().runtime, log: silentLogger, requestTimeoutMs: 1_000 }

@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
-import { OperatingError } from '../../../../src/base/errors.ts'
-import * as baseErrors from '../../../../src/base/errors.ts'
-import { isProblemCode, PROBLEM_KINDS, toProblem } from '../../../../src/platform/http/problems.ts'
-import { validate } from '../../../../src/backend/api/validation/validate.ts'
-import { problemDocument } from '../../../../src/backend/schemas/problem.ts'
-import { startRequest } from '../../../../src/backend/schemas/session.ts'
-import { NoRegionError } from '../../../../src/backend/regions/errors.ts'
-import * as sessionErrors from '../../../../src/backend/sessions/errors.ts'
+import { OperatingError } from '#src/base/errors.ts'
+import * as baseErrors from '#src/base/errors.ts'
+import { isProblemCode, PROBLEM_KINDS, toProblem } from '#src/platform/http/problems.ts'
+import { validate } from '#src/backend/api/validation/validate.ts'
+import { problemDocument } from '#src/backend/schemas/problem.ts'
+import { startRequest } from '#src/backend/schemas/session.ts'
+import { NoRegionError } from '#src/backend/regions/errors.ts'
+import * as sessionErrors from '#src/backend/sessions/errors.ts'
 
 function exportedErrors(module: Record<string, unknown>): OperatingError[] {
   return Object.values(module)

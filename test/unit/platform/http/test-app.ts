@@ -1,12 +1,12 @@
 import { createServer, type Server } from 'node:http'
 import type { Express } from 'express'
-import { createExpressApp, notFound } from '../../../../src/platform/http/express.ts'
-import { errorHandler, type ExtendProblem } from '../../../../src/platform/http/middleware/error-handler.ts'
-import { requestContext } from '../../../../src/platform/http/middleware/request-context.ts'
-import { requestLog } from '../../../../src/platform/http/middleware/request-log.ts'
-import { prepareRequest } from '../../../../src/platform/http/prepare-request.ts'
-import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { recordingLogger } from '../../../support/recording-logger.ts'
+import { createExpressApp, notFound } from '#src/platform/http/express.ts'
+import { errorHandler, type ExtendProblem } from '#src/platform/http/middleware/error-handler.ts'
+import { requestContext } from '#src/platform/http/middleware/request-context.ts'
+import { requestLog } from '#src/platform/http/middleware/request-log.ts'
+import { prepareRequest } from '#src/platform/http/prepare-request.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
 
 export const TIMEOUT_MS = 5_000
 

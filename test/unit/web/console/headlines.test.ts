@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '../../../../src/backend/console/state.ts'
-import { NO_DEMO } from '../../../../src/backend/startup/supervisor-link.ts'
-import { describeUnhealthyServers, overviewHeadline } from '../../../../src/status-text/headline.ts'
-import { failoverGuideRegion } from '../../../../web/console/failover-guide-region.ts'
-import { meshHeadline } from '../../../../web/console/mesh-headline.ts'
-import { RUSSIAN } from '../../../../web/console/i18n/messages.ru.ts'
-import { ENGLISH } from '../../../../web/console/i18n/messages.ts'
+import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '#src/backend/console/state.ts'
+import { NO_DEMO } from '#src/backend/startup/supervisor-link.ts'
+import { describeUnhealthyServers, overviewHeadline } from '#src/status-text/headline.ts'
+import { failoverGuideRegion } from '#web/console/failover-guide-region.ts'
+import { meshHeadline } from '#web/console/mesh-headline.ts'
+import { RUSSIAN } from '#web/console/i18n/messages.ru.ts'
+import { ENGLISH } from '#web/console/i18n/messages.ts'
 
 const server = (name: string) => ({ name, status: 'alive', isSelf: false }) as const
 const region = (name: string, overrides: Partial<Cluster['regions'][number]> = {}) =>

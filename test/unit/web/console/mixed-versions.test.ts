@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
-import type { ConsoleServer } from '../../../../src/backend/console/state.ts'
-import { mixedVersions } from '../../../../web/console/mixed-versions.ts'
+import type { ConsoleServer } from '#src/backend/console/state.ts'
+import { mixedVersions } from '#web/console/mixed-versions.ts'
 
 const server = (region: string, version: string, status: ConsoleServer['status'] = 'alive') => ({
   name: `${region}-${version}`,

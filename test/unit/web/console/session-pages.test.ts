@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { decodeCursor, encodeCursor } from '../../../../src/backend/schemas/session-list.ts'
-import { mergePages, type Session, type SessionPage } from '../../../../web/console/session-pages.ts'
+import { decodeCursor, encodeCursor } from '#src/backend/schemas/session-list.ts'
+import { mergePages, type Session, type SessionPage } from '#web/console/session-pages.ts'
 
 const REGIONS = ['eu', 'us', 'asia']
 /** Newest first. Groups of three sessions share a start time. */

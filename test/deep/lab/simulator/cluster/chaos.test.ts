@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { MESH_FAULT_KINDS, runMeshSeed } from '../../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
-import { runChaos } from '../../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
+import { MESH_FAULT_KINDS, runMeshSeed } from '#src/lab/simulator/cluster/chaos/mesh-seeds.ts'
+import { runChaos } from '#src/lab/simulator/cluster/chaos/run-chaos.ts'
 
 /** The first seeds generate large meshes. The full tests run those, and many more. */
 const FIRST_SEED = 9

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { PRODUCTION_STRATEGIES } from '../../../../../src/lab/simulator/epidemic/options.ts'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
+import { PRODUCTION_STRATEGIES } from '#src/lab/simulator/epidemic/options.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
 
 const SEEDS = 1000
 const WITH_LOSS = { nodes: 100, fanout: 3, drop: 0.05 } as const

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import type { EpidemicOptions } from '../../../../../src/lab/simulator/epidemic/options.ts'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
+import type { EpidemicOptions } from '#src/lab/simulator/epidemic/options.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
 
 const LATENCY_MS = 10
 

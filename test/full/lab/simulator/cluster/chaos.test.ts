@@ -1,11 +1,11 @@
 import { expect, it } from '@jest/globals'
-import { CHAOS_FAULTS } from '../../../../../src/lab/simulator/cluster/chaos/chaos-faults.ts'
+import { CHAOS_FAULTS } from '#src/lab/simulator/cluster/chaos/chaos-faults.ts'
 import {
   checkMeshSeed,
   MESH_SEEDS_THAT_COVER,
   missedMeshFaults,
   summarizeMesh,
-} from '../../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
+} from '#src/lab/simulator/cluster/chaos/mesh-seeds.ts'
 
 it('[CLU-31] 100 meshes maintain their invariants and recover from every kind of fault', async () => {
   const checked = []

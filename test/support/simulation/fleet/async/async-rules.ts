@@ -1,4 +1,4 @@
-import type { Rules } from '../../../../../src/backend/matches/rules/rules.ts'
+import type { Rules } from '#src/backend/matches/rules/rules.ts'
 
 export const HOUR_MS = 3_600_000
 export const DAY_MS = 24 * HOUR_MS

@@ -1,10 +1,10 @@
-import { type RandomStream, between } from '../../../../../src/base/rng.ts'
-import { StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
-import type { DecisionOutcome } from '../../../../../src/backend/storage/cassandra/sessions/table-port.ts'
-import type { Scheduler } from '../../../../../src/lab/simulator/world/scheduler.ts'
+import { type RandomStream, between } from '#src/base/rng.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import type { DecisionOutcome } from '#src/backend/storage/cassandra/sessions/table-port.ts'
+import type { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 import { drawFault } from '../../world/sim-network.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
-import type { Tally, Trace } from '../../../../../src/lab/simulator/world/trace.ts'
+import type { Tally, Trace } from '#src/lab/simulator/world/trace.ts'
 import {
   type CrashPlan,
   type DatabaseHealth,

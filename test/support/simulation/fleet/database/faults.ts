@@ -1,5 +1,5 @@
 import type { SimProcess } from '../../world/sim-process.ts'
-import type { Tally } from '../../../../../src/lab/simulator/world/trace.ts'
+import type { Tally } from '#src/lab/simulator/world/trace.ts'
 import { type DataCenter, type Lag, Sites } from './sites.ts'
 import type { StatementQueue } from './statement-queue.ts'
 

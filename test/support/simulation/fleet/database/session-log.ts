@@ -1,4 +1,4 @@
-import type { Relocation, Session } from '../../../../../src/backend/sessions/session.ts'
+import type { Relocation, Session } from '#src/backend/sessions/session.ts'
 
 /** One `user_sessions` row, from insert to deletion. Reusing an idempotency key starts a new lifetime. */
 export interface Lifetime {

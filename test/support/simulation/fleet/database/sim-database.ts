@@ -1,6 +1,6 @@
-import { fnv1a } from '../../../../../src/base/rng.ts'
-import type { ListPosition } from '../../../../../src/backend/sessions/ports.ts'
-import type { Relocation, Session } from '../../../../../src/backend/sessions/session.ts'
+import { fnv1a } from '#src/base/rng.ts'
+import type { ListPosition } from '#src/backend/sessions/ports.ts'
+import type { Relocation, Session } from '#src/backend/sessions/session.ts'
 import {
   type ActiveEntry,
   type AuthorityPage,
@@ -13,7 +13,7 @@ import {
   type OwnerRow,
   type PlainWrite,
   type PublicRow,
-} from '../../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+} from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import { type Cells, type Mutation, ReplicatedTable } from './replicas.ts'
 import { toAuthorityRow, toCells, number, asString, UserPartition } from './user-partition.ts'
 

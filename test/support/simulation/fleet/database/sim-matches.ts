@@ -1,8 +1,8 @@
-import { errorMessage } from '../../../../../src/base/errors.ts'
-import { tryParseJson } from '../../../../../src/base/exact-json.ts'
-import { type Deadline, within } from '../../../../../src/base/runtime-port.ts'
-import { DOWNTIME_KEY } from '../../../../../src/backend/matches/async/downtime.ts'
-import { currentEpoch, type Match } from '../../../../../src/backend/matches/match.ts'
+import { errorMessage } from '#src/base/errors.ts'
+import { tryParseJson } from '#src/base/exact-json.ts'
+import { type Deadline, within } from '#src/base/runtime-port.ts'
+import { DOWNTIME_KEY } from '#src/backend/matches/async/downtime.ts'
+import { currentEpoch, type Match } from '#src/backend/matches/match.ts'
 import {
   type Entry,
   ENTRY_TTL_MS,
@@ -13,10 +13,10 @@ import {
   type MatchTable,
   ROW_TTL_MS,
   type VersionedRow,
-} from '../../../../../src/backend/matches/ports.ts'
-import type { Ticket } from '../../../../../src/backend/matchmaking/ticket.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
-import type { Violation } from '../../../../../src/lab/simulator/world/trace.ts'
+} from '#src/backend/matches/ports.ts'
+import type { Ticket } from '#src/backend/matchmaking/ticket.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import type { Violation } from '#src/lab/simulator/world/trace.ts'
 import type { SimClock } from '../../world/sim-clock.ts'
 import type { FleetRule } from '../rules.ts'
 import { Coordinator, type CoordinatorDeps, type RowWrite } from './coordinator.ts'

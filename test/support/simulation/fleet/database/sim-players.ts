@@ -1,18 +1,13 @@
-import type { PlayerUpdate } from '../../../../../src/backend/players/player.ts'
-import {
-  latest,
-  NANOS_PER_MICRO,
-  type PlayerRow,
-  toState,
-} from '../../../../../src/backend/players/player-row.ts'
+import type { PlayerUpdate } from '#src/backend/players/player.ts'
+import { latest, NANOS_PER_MICRO, type PlayerRow, toState } from '#src/backend/players/player-row.ts'
 import {
   type Entry,
   type PlayerTables,
   type Position,
   type RankingState,
   shardFor,
-} from '../../../../../src/backend/storage/cassandra/players/table-port.ts'
-import type { ReadLevel } from '../../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+} from '#src/backend/storage/cassandra/players/table-port.ts'
+import type { ReadLevel } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import type { PlayerStates, StoredScore } from '../history/feeds.ts'
 import type { RowWrite } from './coordinator.ts'
 import type { StatementName } from './faults.ts'

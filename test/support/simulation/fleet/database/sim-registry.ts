@@ -1,4 +1,4 @@
-import { StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import {
   type RegistryContent,
   type RegistryRow,
@@ -7,8 +7,8 @@ import {
   toLeaseRow,
   type ServerRegistry,
   type ServerLease,
-} from '../../../../../src/backend/regions/discovery/server-registry.ts'
-import type { Scheduler } from '../../../../../src/lab/simulator/world/scheduler.ts'
+} from '#src/backend/regions/discovery/server-registry.ts'
+import type { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import type { DatabaseHealth } from './faults.ts'
 import type { DataCenter } from './sites.ts'

@@ -1,5 +1,5 @@
-import type { ListPosition } from '../../../../../src/backend/sessions/ports.ts'
-import type { Relocation, Session } from '../../../../../src/backend/sessions/session.ts'
+import type { ListPosition } from '#src/backend/sessions/ports.ts'
+import type { Relocation, Session } from '#src/backend/sessions/session.ts'
 import {
   type ActiveEntry,
   type AuthorityPage,
@@ -18,7 +18,7 @@ import {
   type Slot,
   type TablePort,
   type UserView,
-} from '../../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+} from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import type { Coordinator, RowWrite } from './coordinator.ts'
 import type { StatementName } from './faults.ts'
 import type { ReadView, SimDatabase } from './sim-database.ts'

@@ -1,4 +1,4 @@
-import { integerBelow, type RandomStream } from '../../../../../src/base/rng.ts'
+import { integerBelow, type RandomStream } from '#src/base/rng.ts'
 import { deliverTo } from './replicas.ts'
 
 /** Each site has one Cassandra data center with three replicas of every row. */

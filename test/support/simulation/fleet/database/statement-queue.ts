@@ -1,4 +1,4 @@
-import type { Scheduler } from '../../../../../src/lab/simulator/world/scheduler.ts'
+import type { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 
 /**
  * The finite capacity of the database. Statements from all servers run in arrival order, even if their senders have

@@ -1,4 +1,4 @@
-import { StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 
 export const STATEMENT_KINDS = ['read', 'write', 'conditional write'] as const

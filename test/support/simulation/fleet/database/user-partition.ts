@@ -1,4 +1,4 @@
-import type { Session } from '../../../../../src/backend/sessions/session.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
 import type {
   AuthorityRow,
   Decision,
@@ -6,7 +6,7 @@ import type {
   RowDeletion,
   Slot,
   UserView,
-} from '../../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+} from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import { type Cell, type Cells, deliverTo, ReplicatedRow } from './replicas.ts'
 import { SessionLog } from './session-log.ts'
 import { ALL_REPLICAS } from './sites.ts'

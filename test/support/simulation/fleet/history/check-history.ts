@@ -1,4 +1,4 @@
-import type { Violation } from '../../../../../src/lab/simulator/world/trace.ts'
+import type { Violation } from '#src/lab/simulator/world/trace.ts'
 import { checkDeletions } from './deletion-rules.ts'
 import { checkFeeds } from './feed-rules.ts'
 import { describe, type Findings, type Operation } from './history.ts'

@@ -1,4 +1,4 @@
-import type { Relocation, Session } from '../../../../../src/backend/sessions/session.ts'
+import type { Relocation, Session } from '#src/backend/sessions/session.ts'
 import type { Operation, Output, ObservedSession } from './history.ts'
 
 /** A session as the database recorded it. All times are virtual and have no clock skew. */

@@ -1,4 +1,4 @@
-import type { Session } from '../../../../../src/backend/sessions/session.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
 import type { Feed } from './feeds.ts'
 import type { Findings } from './history.ts'
 import type { HistoryIndex } from './history-index.ts'

@@ -1,5 +1,5 @@
-import type { PlayerState } from '../../../../../src/backend/players/player.ts'
-import type { SessionStatus } from '../../../../../src/backend/sessions/session.ts'
+import type { PlayerState } from '#src/backend/players/player.ts'
+import type { SessionStatus } from '#src/backend/sessions/session.ts'
 
 /** A session update that a feed delivered. */
 interface SessionUpdate {

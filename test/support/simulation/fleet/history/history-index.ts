@@ -1,4 +1,4 @@
-import type { Relocation, Session, SessionSettings } from '../../../../../src/backend/sessions/session.ts'
+import type { Relocation, Session, SessionSettings } from '#src/backend/sessions/session.ts'
 import { DeletionFilter, type StoredSessions } from './deletions.ts'
 import type { LiveHistory, PlayerStates } from './feeds.ts'
 import { extractSessions, type Operation, type ObservedSession, type Tolerance } from './history.ts'

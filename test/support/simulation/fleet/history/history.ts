@@ -1,4 +1,4 @@
-import type { Session, SessionStatus } from '../../../../../src/backend/sessions/session.ts'
+import type { Session, SessionStatus } from '#src/backend/sessions/session.ts'
 import type { FleetRule } from '../rules.ts'
 
 /** A session as it appears in a response. */

@@ -1,4 +1,4 @@
-import { msToNanos } from '../../../../../src/mesh/crdt/hlc.ts'
+import { msToNanos } from '#src/mesh/crdt/hlc.ts'
 import { erasureEndMs, findErasures } from './deletions.ts'
 import type { SentScore, StoredScore } from './feeds.ts'
 import type { Findings } from './history.ts'

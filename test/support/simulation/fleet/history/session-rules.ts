@@ -1,4 +1,4 @@
-import type { Session } from '../../../../../src/backend/sessions/session.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
 import { describe, endTime, type Findings, mustBeCurrent } from './history.ts'
 import type { HistoryIndex } from './history-index.ts'
 

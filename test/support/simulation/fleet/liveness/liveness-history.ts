@@ -1,5 +1,5 @@
-import { hasStarted, type Match } from '../../../../../src/backend/matches/match.ts'
-import { Tally, type Violation } from '../../../../../src/lab/simulator/world/trace.ts'
+import { hasStarted, type Match } from '#src/backend/matches/match.ts'
+import { Tally, type Violation } from '#src/lab/simulator/world/trace.ts'
 import type { WebhookBody } from '../async/async-history.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import type { FleetRule } from '../rules.ts'

@@ -1,5 +1,5 @@
-import { integerBelow, type RandomStream, seededStream } from '../../../../../src/base/rng.ts'
-import { GOOD_LINKS } from '../../../../../src/lab/simulator/world/links.ts'
+import { integerBelow, type RandomStream, seededStream } from '#src/base/rng.ts'
+import { GOOD_LINKS } from '#src/lab/simulator/world/links.ts'
 import { DATA_CENTERS } from '../database/sites.ts'
 import { type FleetPlan, pick } from '../fleet-plan.ts'
 import { FAULT_NAMES, type FaultName, type PlannedFault, type PlannedServer } from './planned-server.ts'

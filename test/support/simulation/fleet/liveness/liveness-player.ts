@@ -1,4 +1,4 @@
-import { between } from '../../../../../src/base/rng.ts'
+import { between } from '#src/base/rng.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import { type ClientRequest, FailoverClient } from './failover-client.ts'
 import { type Game, type LivenessHistory, turnName } from './liveness-history.ts'

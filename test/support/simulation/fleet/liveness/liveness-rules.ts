@@ -1,4 +1,4 @@
-import type { Rules } from '../../../../../src/backend/matches/rules/rules.ts'
+import type { Rules } from '#src/backend/matches/rules/rules.ts'
 
 /** An asynchronous turn outlasts the limit for its notification. */
 export const TURN_MS = { live: 20_000, async: 45_000 }

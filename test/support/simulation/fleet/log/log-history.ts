@@ -1,5 +1,5 @@
-import { hasStarted, type Match } from '../../../../../src/backend/matches/match.ts'
-import { Tally, type Violation } from '../../../../../src/lab/simulator/world/trace.ts'
+import { hasStarted, type Match } from '#src/backend/matches/match.ts'
+import { Tally, type Violation } from '#src/lab/simulator/world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import type { FleetRule } from '../rules.ts'
 import { entriesOf, type LogState } from './log-rules.ts'

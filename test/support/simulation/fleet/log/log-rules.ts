@@ -1,4 +1,4 @@
-import type { Rules, RulesLogEntry } from '../../../../../src/backend/matches/rules/rules.ts'
+import type { Rules, RulesLogEntry } from '#src/backend/matches/rules/rules.ts'
 
 /** Together with the padding, this fills more chunks than one page of the log has. */
 const EVENTS_PER_MATCH = 120

@@ -1,6 +1,6 @@
-import { isRunningWithRules, type Match, type RulesMatch } from '../../../../../src/backend/matches/match.ts'
-import { drawRandom } from '../../../../../src/backend/matches/rules/calls.ts'
-import { randomSeed } from '../../../../../src/backend/matches/rules/reduce.ts'
+import { isRunningWithRules, type Match, type RulesMatch } from '#src/backend/matches/match.ts'
+import { drawRandom } from '#src/backend/matches/rules/calls.ts'
+import { randomSeed } from '#src/backend/matches/rules/reduce.ts'
 import type { MatchHistory } from './match-history.ts'
 import { type GameState, SIM_RULES } from './sim-rules.ts'
 

@@ -1,9 +1,4 @@
-import {
-  currentEpoch,
-  hasStarted,
-  type Match,
-  type PlacingMatch,
-} from '../../../../../src/backend/matches/match.ts'
+import { currentEpoch, hasStarted, type Match, type PlacingMatch } from '#src/backend/matches/match.ts'
 import type { MatchHistory } from './match-history.ts'
 
 export const ALLOCATOR_TIMEOUT_MS = 1_000

@@ -1,5 +1,5 @@
-import { hasStarted, type Match } from '../../../../../src/backend/matches/match.ts'
-import { Tally } from '../../../../../src/lab/simulator/world/trace.ts'
+import { hasStarted, type Match } from '#src/backend/matches/match.ts'
+import { Tally } from '#src/lab/simulator/world/trace.ts'
 import { type MatchPlan, pick } from '../fleet-plan.ts'
 import { createServers, type FleetServer, type Sabotage } from '../fleet-server.ts'
 import type { FleetResult, FleetWorld } from '../fleet-world.ts'

@@ -1,21 +1,11 @@
-import { isSendable, isValidRow } from '../../../../../src/backend/matches/routing/row-schema.ts'
-import {
-  hasRules,
-  hasStarted,
-  isRunningWithRules,
-  type Match,
-} from '../../../../../src/backend/matches/match.ts'
-import { type AllocationRequest, ROW_TTL_MS } from '../../../../../src/backend/matches/ports.ts'
-import { currentMembers } from '../../../../../src/backend/matches/roster.ts'
-import { matchTimeMs } from '../../../../../src/backend/matches/rules/match-clock.ts'
-import {
-  claimStatus,
-  type Ticket,
-  ticketState,
-  type TicketStatus,
-} from '../../../../../src/backend/matchmaking/ticket.ts'
-import { matchSummary } from '../../../../../src/backend/schemas/match-views.ts'
-import { Tally, type Violation } from '../../../../../src/lab/simulator/world/trace.ts'
+import { isSendable, isValidRow } from '#src/backend/matches/routing/row-schema.ts'
+import { hasRules, hasStarted, isRunningWithRules, type Match } from '#src/backend/matches/match.ts'
+import { type AllocationRequest, ROW_TTL_MS } from '#src/backend/matches/ports.ts'
+import { currentMembers } from '#src/backend/matches/roster.ts'
+import { matchTimeMs } from '#src/backend/matches/rules/match-clock.ts'
+import { claimStatus, type Ticket, ticketState, type TicketStatus } from '#src/backend/matchmaking/ticket.ts'
+import { matchSummary } from '#src/backend/schemas/match-views.ts'
+import { Tally, type Violation } from '#src/lab/simulator/world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import { checkBatch } from './batch-history.ts'
 import { HostingHistory } from './hosting-history.ts'

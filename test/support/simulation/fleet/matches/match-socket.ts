@@ -1,5 +1,5 @@
-import type { IncomingResponse } from '../../../../../src/backend/regions/ports.ts'
-import type { RandomStream } from '../../../../../src/base/rng.ts'
+import type { IncomingResponse } from '#src/backend/regions/ports.ts'
+import type { RandomStream } from '#src/base/rng.ts'
 import type { SimNetwork } from '../../world/sim-network.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import { SimSocket } from '../../world/sim-socket.ts'

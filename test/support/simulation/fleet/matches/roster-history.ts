@@ -6,9 +6,9 @@ import {
   type Match,
   type Member,
   rejectionReason,
-} from '../../../../../src/backend/matches/match.ts'
-import { currentMembers, findHost, isCurrentMember } from '../../../../../src/backend/matches/roster.ts'
-import type { Ticket } from '../../../../../src/backend/matchmaking/ticket.ts'
+} from '#src/backend/matches/match.ts'
+import { currentMembers, findHost, isCurrentMember } from '#src/backend/matches/roster.ts'
+import type { Ticket } from '#src/backend/matchmaking/ticket.ts'
 import type { MatchHistory } from './match-history.ts'
 import { BANNED_DATA, type GameState } from './sim-rules.ts'
 

@@ -1,4 +1,4 @@
-import { integerBelow } from '../../../../../src/base/rng.ts'
+import { integerBelow } from '#src/base/rng.ts'
 import { pick } from '../fleet-plan.ts'
 import type { MatchClient, MatchResponse, MatchRun } from './match-client.ts'
 import type { MatchView } from './match-history.ts'

@@ -1,4 +1,4 @@
-import type { AllocationRequest } from '../../../../../src/backend/matches/ports.ts'
+import type { AllocationRequest } from '#src/backend/matches/ports.ts'
 import { pick } from '../fleet-plan.ts'
 import { SERVER_TIMEOUT_MS } from './hosting-history.ts'
 import { MatchClient, type MatchResponse, type MatchRun } from './match-client.ts'

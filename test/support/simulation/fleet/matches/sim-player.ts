@@ -1,4 +1,4 @@
-import { integerBelow } from '../../../../../src/base/rng.ts'
+import { integerBelow } from '#src/base/rng.ts'
 import { MatchClient, type MatchResponse, type MatchRun } from './match-client.ts'
 import { type MatchView, rowId, type TicketView, toLog } from './match-history.ts'
 import { MatchSocket } from './match-socket.ts'

@@ -1,4 +1,4 @@
-import type { Rules, RulesEvent } from '../../../../../src/backend/matches/rules/rules.ts'
+import type { Rules, RulesEvent } from '#src/backend/matches/rules/rules.ts'
 
 const EVENTS_PER_MATCH = 16
 const TIMER_MS = 1_000

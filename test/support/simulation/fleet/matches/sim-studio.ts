@@ -1,12 +1,7 @@
-import { between, integerBelow, type RandomStream } from '../../../../../src/base/rng.ts'
-import { within } from '../../../../../src/base/runtime-port.ts'
-import type {
-  Allocation,
-  AllocationRequest,
-  Allocator,
-  WebhookClient,
-} from '../../../../../src/backend/matches/ports.ts'
-import type { Queue, Queues } from '../../../../../src/backend/matchmaking/queue.ts'
+import { between, integerBelow, type RandomStream } from '#src/base/rng.ts'
+import { within } from '#src/base/runtime-port.ts'
+import type { Allocation, AllocationRequest, Allocator, WebhookClient } from '#src/backend/matches/ports.ts'
+import type { Queue, Queues } from '#src/backend/matchmaking/queue.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import { type MatchPlan, pick } from '../fleet-plan.ts'
 import type { Studio } from '../fleet-server.ts'
@@ -15,7 +10,7 @@ import type { MatchRun } from './match-client.ts'
 import { LOBBY_MIN_PLAYERS, LOBBY_SEATS } from './sim-friend.ts'
 import { SimGameServer } from './sim-game-server.ts'
 import { SimReceiver } from './sim-receiver.ts'
-import { directRules } from '../../../direct-rules.ts'
+import { directRules } from '#support/direct-rules.ts'
 import { SIM_RULES } from './sim-rules.ts'
 
 /** With the last two faults, a game server starts, but Gamemesh may never receive the allocator's response. */

@@ -1,5 +1,5 @@
-import { isRunningWithRules, type Match } from '../../../../../src/backend/matches/match.ts'
-import { Tally, type Violation } from '../../../../../src/lab/simulator/world/trace.ts'
+import { isRunningWithRules, type Match } from '#src/backend/matches/match.ts'
+import { Tally, type Violation } from '#src/lab/simulator/world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import type { FleetRule } from '../rules.ts'
 import type { TaskEvent } from './task-rules.ts'

@@ -1,4 +1,4 @@
-import type { Rules } from '../../../../../src/backend/matches/rules/rules.ts'
+import type { Rules } from '#src/backend/matches/rules/rules.ts'
 
 /** With so few tasks, the rules often repeat the pending one, or return to one that they have just replaced. */
 const REQUESTS = ['a', 'a', 'b', 'b', null, undefined, undefined]

@@ -1,4 +1,4 @@
-import { seededStream } from '../../../../../src/base/rng.ts'
+import { seededStream } from '#src/base/rng.ts'
 import { pick, TASK_ENDINGS } from '../fleet-plan.ts'
 import { checkFleetSeed, type FleetSummary, summarizeFleet } from '../fleet-seeds.ts'
 import { taskPlan } from './task-fleet.ts'

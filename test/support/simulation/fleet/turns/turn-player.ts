@@ -1,4 +1,4 @@
-import { between } from '../../../../../src/base/rng.ts'
+import { between } from '#src/base/rng.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import { PlayerClient } from '../player-client.ts'
 import { TURN_MS, type TurnState } from './turn-rules.ts'

@@ -1,4 +1,4 @@
-import type { Rules } from '../../../../../src/backend/matches/rules/rules.ts'
+import type { Rules } from '#src/backend/matches/rules/rules.ts'
 
 export const TURN_MS = 15_000
 

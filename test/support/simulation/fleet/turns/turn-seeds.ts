@@ -1,4 +1,4 @@
-import { seededStream } from '../../../../../src/base/rng.ts'
+import { seededStream } from '#src/base/rng.ts'
 import { DELAYS, pick, SERVER_FAILURES, TOTAL_OUTAGES } from '../fleet-plan.ts'
 import { checkFleetSeed, type FleetSummary, summarizeFleet } from '../fleet-seeds.ts'
 import { deadlinePlan } from './deadline-fleet.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
-import { directRules } from '../../../../support/direct-rules.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { directRules } from '#support/direct-rules.ts'
 import { asyncCluster, forMatches, SWEPT_MS, turnRules } from './fixture.ts'
 
 describe('the cost of an asynchronous match', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { serveInMemory } from '../../../../support/simulation/world/sim-http.ts'
-import { memoryMatchStore, testQueues } from '../../../../support/memory-matches.ts'
-import { bearer } from '../../../../support/backend/api-fixture.ts'
+import { serveInMemory } from '#support/simulation/world/sim-http.ts'
+import { memoryMatchStore, testQueues } from '#support/memory-matches.ts'
+import { bearer } from '#support/backend/api-fixture.ts'
 import {
   ALICE,
   BOB,
@@ -10,8 +10,8 @@ import {
   matchServer,
   OPERATOR,
   READER,
-} from '../../../../support/backend/match-fixture.ts'
-import { Client } from '../../../../support/backend/feeds-fixture.ts'
+} from '#support/backend/match-fixture.ts'
+import { Client } from '#support/backend/feeds-fixture.ts'
 import { dailyQueue } from './fixture.ts'
 
 const LOBBY = { queue: 'daily', lobby: 'new' }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import type { RulesMatch } from '../../../../../src/backend/matches/match.ts'
-import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
-import { directRules } from '../../../../support/direct-rules.ts'
-import { player } from '../../../../support/backend/match-cluster.ts'
+import type { RulesMatch } from '#src/backend/matches/match.ts'
+import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { player } from '#support/backend/match-cluster.ts'
 import {
   asyncCluster,
   DAY_MS,

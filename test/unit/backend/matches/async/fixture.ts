@@ -1,13 +1,13 @@
-import type { Rules } from '../../../../../src/backend/index.ts'
-import { DOWNTIME_KEY } from '../../../../../src/backend/matches/async/downtime.ts'
-import type { Match } from '../../../../../src/backend/matches/match.ts'
-import { currentMembers } from '../../../../../src/backend/matches/roster.ts'
-import type { MatchmakingMetrics } from '../../../../../src/backend/matchmaking/ports.ts'
-import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
-import type { TicketRequest } from '../../../../../src/backend/matchmaking/ticket.ts'
-import { StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
-import { directRules } from '../../../../support/direct-rules.ts'
-import { createCluster } from '../../../../support/backend/match-cluster.ts'
+import type { Rules } from '#src/backend/index.ts'
+import { DOWNTIME_KEY } from '#src/backend/matches/async/downtime.ts'
+import type { Match } from '#src/backend/matches/match.ts'
+import { currentMembers } from '#src/backend/matches/roster.ts'
+import type { MatchmakingMetrics } from '#src/backend/matchmaking/ports.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import type { TicketRequest } from '#src/backend/matchmaking/ticket.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
 
 export const MINUTE_MS = 60_000
 export const HOUR_MS = 60 * MINUTE_MS

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { isPrivate } from '../../../../../src/backend/matches/match.ts'
-import { findHost, MAX_MEMBERS } from '../../../../../src/backend/matches/roster.ts'
-import { between } from '../../../../../src/base/rng.ts'
+import { isPrivate } from '#src/backend/matches/match.ts'
+import { findHost, MAX_MEMBERS } from '#src/backend/matches/roster.ts'
+import { between } from '#src/base/rng.ts'
 import { asyncCluster, DAILY, DAY_MS, HOUR_MS, SEATED_MS, seated, unavailable } from './fixture.ts'
 
 const TRIO = { teams: 3, minPlayers: 3 }

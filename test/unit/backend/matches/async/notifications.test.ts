@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { type MatchEvent, routeMatchEvents } from '../../../../../src/backend/hooks.ts'
-import { ENTRY_TTL_MS } from '../../../../../src/backend/matches/ports.ts'
-import { within } from '../../../../../src/base/runtime-port.ts'
-import { testQueues } from '../../../../support/memory-matches.ts'
+import { type MatchEvent, routeMatchEvents } from '#src/backend/hooks.ts'
+import { ENTRY_TTL_MS } from '#src/backend/matches/ports.ts'
+import { within } from '#src/base/runtime-port.ts'
+import { testQueues } from '#support/memory-matches.ts'
 import {
   asyncCluster,
   dailyQueue,

@@ -1,8 +1,8 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
-import { directRules } from '../../../../support/direct-rules.ts'
-import { memoryMatchStore, testQueues } from '../../../../support/memory-matches.ts'
-import { guestToken, matchServer, OPERATOR } from '../../../../support/backend/match-fixture.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { memoryMatchStore, testQueues } from '#support/memory-matches.ts'
+import { guestToken, matchServer, OPERATOR } from '#support/backend/match-fixture.ts'
 import {
   asyncCluster,
   DAILY,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { DUEL } from '../../../../support/memory-matches.ts'
-import { player } from '../../../../support/backend/match-cluster.ts'
+import { DUEL } from '#support/memory-matches.ts'
+import { player } from '#support/backend/match-cluster.ts'
 import { asyncCluster, DAY_MS, forMatches, HOUR_MS, SEATED_MS, seated, unavailable } from './fixture.ts'
 
 describe('a seat in an asynchronous match', () => {

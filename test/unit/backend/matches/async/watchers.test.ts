@@ -1,6 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { MatchRouter } from '../../../../../src/backend/matches/routing/match-router.ts'
-import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
+import { MatchRouter } from '#src/backend/matches/routing/match-router.ts'
+import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
 import { asyncCluster, forMatches, TURN_MS, unavailable } from './fixture.ts'
 
 /** Moves go to the regional server, and the sockets to the main server. */

@@ -1,7 +1,7 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { CHUNKS_PER_PAGE } from '../../../../../src/backend/matches/log/log-chunks.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
-import { player } from '../../../../support/backend/match-cluster.ts'
+import { CHUNKS_PER_PAGE } from '#src/backend/matches/log/log-chunks.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { player } from '#support/backend/match-cluster.ts'
 import { codesOf, slowStore, times } from '../writes/slow-store.ts'
 import { entryOf, labelsOf, startLoggedMatch } from './fixture.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { player } from '../../../../support/backend/match-cluster.ts'
+import { player } from '#support/backend/match-cluster.ts'
 import { times } from '../writes/slow-store.ts'
 import { entryOf, startLoggedMatch } from './fixture.ts'
 

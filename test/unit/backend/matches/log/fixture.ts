@@ -1,11 +1,11 @@
 import { jest } from '@jest/globals'
-import type { Rules, RulesLogEntry } from '../../../../../src/backend/index.ts'
-import { ENTRY_OVERHEAD_BYTES } from '../../../../../src/backend/matches/log/match-log.ts'
-import type { Actor } from '../../../../../src/backend/matches/match-access.ts'
-import type { LogPage } from '../../../../../src/backend/matches/match-service.ts'
-import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
-import { directRules } from '../../../../support/direct-rules.ts'
-import { createCluster } from '../../../../support/backend/match-cluster.ts'
+import type { Rules, RulesLogEntry } from '#src/backend/index.ts'
+import { ENTRY_OVERHEAD_BYTES } from '#src/backend/matches/log/match-log.ts'
+import type { Actor } from '#src/backend/matches/match-access.ts'
+import type { LogPage } from '#src/backend/matches/match-service.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
 
 const OPERATOR: Actor = { kind: 'operator' }
 

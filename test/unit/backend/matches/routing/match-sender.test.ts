@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
-import { MatchSender } from '../../../../../src/backend/matches/routing/match-sender.ts'
-import { MAX_VALUE_BYTES } from '../../../../../src/mesh/wire/limits.ts'
-import { manualRuntime } from '../../../../support/manual-runtime.ts'
+import { MatchSender } from '#src/backend/matches/routing/match-sender.ts'
+import { MAX_VALUE_BYTES } from '#src/mesh/wire/limits.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 function senderToPeer(roundTripMs: number, isAcknowledged: boolean) {
   const { runtime, advance } = manualRuntime()

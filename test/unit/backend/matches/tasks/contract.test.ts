@@ -1,8 +1,8 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { addTaskHookToDigests } from '../../../../../src/backend/hooks.ts'
-import { directRules } from '../../../../support/direct-rules.ts'
-import { DUEL, testQueues } from '../../../../support/memory-matches.ts'
-import * as rules from '../../../../support/tasks/rules.ts'
+import { addTaskHookToDigests } from '#src/backend/hooks.ts'
+import { directRules } from '#support/direct-rules.ts'
+import { DUEL, testQueues } from '#support/memory-matches.ts'
+import * as rules from '#support/tasks/rules.ts'
 import { connectedMatch, taskCluster, unattendedMatch } from './fixture.ts'
 
 describe('a task', () => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import type { OnTask } from '../../../../../src/backend/index.ts'
-import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
-import { player } from '../../../../support/backend/match-cluster.ts'
-import { directRules, type VirtualCpu } from '../../../../support/direct-rules.ts'
-import * as rules from '../../../../support/tasks/rules.ts'
+import type { OnTask } from '#src/backend/index.ts'
+import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
+import { player } from '#support/backend/match-cluster.ts'
+import { directRules, type VirtualCpu } from '#support/direct-rules.ts'
+import * as rules from '#support/tasks/rules.ts'
 import { connectedMatch, taskCluster, unattendedMatch } from './fixture.ts'
 
 const MODES = [{}, { isAsync: true as const }]

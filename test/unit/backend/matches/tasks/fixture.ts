@@ -1,10 +1,10 @@
-import type { OnTask, TaskRequest } from '../../../../../src/backend/index.ts'
-import { createMetrics } from '../../../../../src/backend/telemetry/metrics.ts'
-import type { Queue } from '../../../../../src/backend/matchmaking/queue.ts'
-import { StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
-import { createCluster } from '../../../../support/backend/match-cluster.ts'
-import { directRules } from '../../../../support/direct-rules.ts'
-import * as rules from '../../../../support/tasks/rules.ts'
+import type { OnTask, TaskRequest } from '#src/backend/index.ts'
+import { createMetrics } from '#src/backend/telemetry/metrics.ts'
+import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { createCluster } from '#support/backend/match-cluster.ts'
+import { directRules } from '#support/direct-rules.ts'
+import * as rules from '#support/tasks/rules.ts'
 
 export interface Call extends TaskRequest {
   readonly server: string

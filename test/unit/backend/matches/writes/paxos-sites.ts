@@ -1,10 +1,10 @@
-import type { MatchStore, VersionedRow } from '../../../../../src/backend/matches/ports.ts'
-import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
-import { between } from '../../../../../src/base/rng.ts'
-import { type Deadline, type Runtime, within } from '../../../../../src/base/runtime-port.ts'
-import { memoryMatchStore } from '../../../../support/memory-matches.ts'
-import { type Site, SITES } from '../../../../support/sites/addresses.ts'
-import { Network } from '../../../../support/sites/network.ts'
+import type { MatchStore, VersionedRow } from '#src/backend/matches/ports.ts'
+import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
+import { between } from '#src/base/rng.ts'
+import { type Deadline, type Runtime, within } from '#src/base/runtime-port.ts'
+import { memoryMatchStore } from '#support/memory-matches.ts'
+import { type Site, SITES } from '#support/sites/addresses.ts'
+import { Network } from '#support/sites/network.ts'
 
 const NEAREST = { eu: 'us', us: 'eu', asia: 'us' } as const
 /** Cassandra's default backoff after contention. */

@@ -1,8 +1,8 @@
 import { expect, it, jest } from '@jest/globals'
-import { silentLogger } from '../../../../../src/base/logger-port.ts'
-import { manualRuntime } from '../../../../support/manual-runtime.ts'
-import { memoryMatchmaking, testQueues } from '../../../../support/memory-matches.ts'
-import { ALLOCATOR, createCluster, player } from '../../../../support/backend/match-cluster.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { memoryMatchmaking, testQueues } from '#support/memory-matches.ts'
+import { ALLOCATOR, createCluster, player } from '#support/backend/match-cluster.ts'
 import { codesOf, slowStore, times } from './slow-store.ts'
 
 it('[MATCH-243] a flood of one ticket runs one request at a time, and cannot prevent an erasure', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { SITES } from '../../../../support/sites/addresses.ts'
+import { SITES } from '#support/sites/addresses.ts'
 import { startSiteQuiz } from './site-quiz.ts'
 import { times } from './slow-store.ts'
 

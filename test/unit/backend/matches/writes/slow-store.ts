@@ -1,5 +1,5 @@
-import { type Deadline, within } from '../../../../../src/base/runtime-port.ts'
-import type { createCluster } from '../../../../support/backend/match-cluster.ts'
+import { type Deadline, within } from '#src/base/runtime-port.ts'
+import type { createCluster } from '#support/backend/match-cluster.ts'
 
 type Intercept = (send: () => Promise<boolean>) => Promise<boolean>
 

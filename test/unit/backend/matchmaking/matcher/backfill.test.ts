@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
-import type { Offer } from '../../../../../src/backend/matchmaking/ticket.ts'
-import type { Vacancy } from '../../../../../src/backend/matches/vacancy.ts'
-import { offer, queueWith, runBackfill, vacancy } from '../../../../support/backend/matcher-samples.ts'
+import type { Offer } from '#src/backend/matchmaking/ticket.ts'
+import type { Vacancy } from '#src/backend/matches/vacancy.ts'
+import { offer, queueWith, runBackfill, vacancy } from '#support/backend/matcher-samples.ts'
 
 function fill(offers: Offer[], vacancies: Vacancy[], maxPlayers = Infinity) {
   const fills = runBackfill(offers, vacancies, queueWith({ teamSize: 2 }), { maxPlayers })

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, expect, it } from '@jest/globals'
-import { sortBy } from '../../../../../src/backend/matchmaking/matcher/pausable.ts'
-import type { Proposal } from '../../../../../src/backend/matchmaking/matcher/proposal.ts'
-import type { Queue, WideningLimit } from '../../../../../src/backend/matchmaking/queue.ts'
-import type { Offer } from '../../../../../src/backend/matchmaking/ticket.ts'
-import { SeededRandom } from '../../../../../src/base/rng.ts'
-import { NOW_MS, party, queueWith, runRound } from '../../../../support/backend/matcher-samples.ts'
+import { sortBy } from '#src/backend/matchmaking/matcher/pausable.ts'
+import type { Proposal } from '#src/backend/matchmaking/matcher/proposal.ts'
+import type { Queue, WideningLimit } from '#src/backend/matchmaking/queue.ts'
+import type { Offer } from '#src/backend/matchmaking/ticket.ts'
+import { SeededRandom } from '#src/base/rng.ts'
+import { NOW_MS, party, queueWith, runRound } from '#support/backend/matcher-samples.ts'
 
 const SEEDS = 300
 

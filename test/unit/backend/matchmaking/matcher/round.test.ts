@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { matchRound } from '../../../../../src/backend/matchmaking/matcher/round.ts'
-import type { Offer } from '../../../../../src/backend/matchmaking/ticket.ts'
-import { NOW_MS, offer, party, queueWith, runRound } from '../../../../support/backend/matcher-samples.ts'
+import { matchRound } from '#src/backend/matchmaking/matcher/round.ts'
+import type { Offer } from '#src/backend/matchmaking/ticket.ts'
+import { NOW_MS, offer, party, queueWith, runRound } from '#support/backend/matcher-samples.ts'
 
 const DUEL = queueWith()
 const DOUBLES = queueWith({ teamSize: 2 })

@@ -1,12 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { RegistrationRejectedError } from '../../../../../src/backend/regions/errors.ts'
-import {
-  KnownServers,
-  MAX_KNOWN_SERVERS,
-} from '../../../../../src/backend/regions/discovery/known-servers.ts'
-import type { RegionRegistration } from '../../../../../src/backend/regions/region.ts'
-import type { ServerDescriptor } from '../../../../../src/backend/regions/discovery/server-registry.ts'
-import { manualRuntime } from '../../../../support/manual-runtime.ts'
+import { RegistrationRejectedError } from '#src/backend/regions/errors.ts'
+import { KnownServers, MAX_KNOWN_SERVERS } from '#src/backend/regions/discovery/known-servers.ts'
+import type { RegionRegistration } from '#src/backend/regions/region.ts'
+import type { ServerDescriptor } from '#src/backend/regions/discovery/server-registry.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const INTERVAL_MS = 30_000
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { fleet, HEARTBEAT_MS } from '../../../../support/shared-store-servers.ts'
+import { fleet, HEARTBEAT_MS } from '#support/shared-store-servers.ts'
 
 describe('servers that share a store', () => {
   it('[DISC-1] discover each other without configuration, and every main server knows the regions', async () => {

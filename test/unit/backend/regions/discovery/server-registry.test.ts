@@ -4,7 +4,7 @@ import {
   type ServerDescriptor,
   parseServerDescriptor,
   toLeaseRow,
-} from '../../../../../src/backend/regions/discovery/server-registry.ts'
+} from '#src/backend/regions/discovery/server-registry.ts'
 
 const descriptor: ServerDescriptor = {
   role: 'regional',

@@ -5,9 +5,9 @@ import {
   FAILURES_UNTIL_OPEN,
   INITIAL_COOLDOWN_MS,
   MAX_COOLDOWN_MS,
-} from '../../../../../src/backend/regions/dispatch/breakers.ts'
-import { manualRuntime } from '../../../../support/manual-runtime.ts'
-import { regionServer } from '../../../../support/region-server.ts'
+} from '#src/backend/regions/dispatch/breakers.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { regionServer } from '#support/region-server.ts'
 
 function openBreaker(): Breaker {
   const breaker = new Breaker()

@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../../../src/base/logger-port.ts'
-import { withDeadline } from '../../../../../src/base/runtime-port.ts'
-import { Evacuation } from '../../../../../src/backend/regions/failover/evacuation.ts'
-import { StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
-import { StoreLimit } from '../../../../../src/backend/storage/store-limit.ts'
-import { memorySessionStore, MemoryTables } from '../../../../support/memory-session-store.ts'
-import { fleet } from '../../../../support/shared-store-servers.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { withDeadline } from '#src/base/runtime-port.ts'
+import { Evacuation } from '#src/backend/regions/failover/evacuation.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { memorySessionStore, MemoryTables } from '#support/memory-session-store.ts'
+import { fleet } from '#support/shared-store-servers.ts'
 
 const FAILOVER_MS = 60_000
 const PER_SECOND = 10

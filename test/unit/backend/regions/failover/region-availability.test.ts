@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { mainAndEu } from '../../../../support/shared-store-servers.ts'
+import { mainAndEu } from '#support/shared-store-servers.ts'
 
 describe('the region availability metric', () => {
   it('[TEL-10] reports an unavailable region until it is drained, even across a restart', async () => {

@@ -1,22 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { ServerHealth } from '../../../../../src/backend/regions/health/server-health.ts'
-import { silentLogger } from '../../../../../src/base/logger-port.ts'
-import { RegionHealth } from '../../../../../src/backend/regions/failover/region-health.ts'
-import { KnownServers } from '../../../../../src/backend/regions/discovery/known-servers.ts'
-import {
-  type RegistryRow,
-  parseRegistryRows,
-} from '../../../../../src/backend/regions/discovery/server-registry.ts'
-import { ServerDiscovery } from '../../../../../src/backend/regions/discovery/server-discovery.ts'
-import { manualRuntime } from '../../../../support/manual-runtime.ts'
-import {
-  fleet,
-  HEARTBEAT_MS,
-  MESH_OF_ONE,
-  mainAndEu,
-  Servers,
-} from '../../../../support/shared-store-servers.ts'
-import { failOnDiscard } from '../../../../support/discards.ts'
+import { ServerHealth } from '#src/backend/regions/health/server-health.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { RegionHealth } from '#src/backend/regions/failover/region-health.ts'
+import { KnownServers } from '#src/backend/regions/discovery/known-servers.ts'
+import { type RegistryRow, parseRegistryRows } from '#src/backend/regions/discovery/server-registry.ts'
+import { ServerDiscovery } from '#src/backend/regions/discovery/server-discovery.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { fleet, HEARTBEAT_MS, MESH_OF_ONE, mainAndEu, Servers } from '#support/shared-store-servers.ts'
+import { failOnDiscard } from '#support/discards.ts'
 
 describe('the assignment of background work', () => {
   it('gives a region one leader among its own servers, and replaces a dead leader within 10 s', async () => {

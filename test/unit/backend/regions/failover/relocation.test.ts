@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
-import { KnownServers } from '../../../../../src/backend/regions/discovery/known-servers.ts'
-import type { MeshMember } from '../../../../../src/backend/regions/discovery/mesh-port.ts'
-import type { ServerLease } from '../../../../../src/backend/regions/discovery/server-registry.ts'
-import { Placer } from '../../../../../src/backend/regions/placement/placer.ts'
-import { RegionProbe } from '../../../../../src/backend/regions/failover/region-probe.ts'
-import { relocateOnMain, relocateOnRegional } from '../../../../../src/backend/regions/failover/relocation.ts'
-import type { Session } from '../../../../../src/backend/sessions/session.ts'
-import { manualRuntime } from '../../../../support/manual-runtime.ts'
+import { KnownServers } from '#src/backend/regions/discovery/known-servers.ts'
+import type { MeshMember } from '#src/backend/regions/discovery/mesh-port.ts'
+import type { ServerLease } from '#src/backend/regions/discovery/server-registry.ts'
+import { Placer } from '#src/backend/regions/placement/placer.ts'
+import { RegionProbe } from '#src/backend/regions/failover/region-probe.ts'
+import { relocateOnMain, relocateOnRegional } from '#src/backend/regions/failover/relocation.ts'
+import type { Session } from '#src/backend/sessions/session.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const SESSION: Session = {
   sessionId: 'id',

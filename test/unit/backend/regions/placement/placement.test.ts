@@ -1,16 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { messagesFor } from '../../../../../web/console/i18n/languages.ts'
-import type { Location } from '../../../../../src/backend/regions/location.ts'
-import { place, type PlacementRequest } from '../../../../../src/backend/regions/placement/place.ts'
-import {
-  PLACEMENT_POLICIES,
-  type PlacementPolicyName,
-} from '../../../../../src/backend/regions/placement/policies.ts'
-import { BREAKER_OPEN_REASON } from '../../../../../src/backend/regions/placement/placer.ts'
-import { RecentStarts } from '../../../../../src/backend/regions/placement/recent-starts.ts'
-import { sessionsByServer } from '../../../../../src/backend/regions/region-load.ts'
-import type { RegionInstance } from '../../../../../src/backend/regions/region.ts'
-import { regionServer as server } from '../../../../support/region-server.ts'
+import { messagesFor } from '#web/console/i18n/languages.ts'
+import type { Location } from '#src/backend/regions/location.ts'
+import { place, type PlacementRequest } from '#src/backend/regions/placement/place.ts'
+import { PLACEMENT_POLICIES, type PlacementPolicyName } from '#src/backend/regions/placement/policies.ts'
+import { BREAKER_OPEN_REASON } from '#src/backend/regions/placement/placer.ts'
+import { RecentStarts } from '#src/backend/regions/placement/recent-starts.ts'
+import { sessionsByServer } from '#src/backend/regions/region-load.ts'
+import type { RegionInstance } from '#src/backend/regions/region.ts'
+import { regionServer as server } from '#support/region-server.ts'
 
 const euAndUs = [server('eu'), server('us')]
 

@@ -1,14 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
-import { DeadlineExceededError } from '../../../../../src/base/errors.ts'
-import { silentLogger } from '../../../../../src/base/logger-port.ts'
-import { systemRuntime } from '../../../../../src/platform/system-runtime.ts'
-import { OutcomeUnknownError } from '../../../../../src/backend/storage/errors.ts'
+import { DeadlineExceededError } from '#src/base/errors.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { systemRuntime } from '#src/platform/system-runtime.ts'
+import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
 import {
   COMMIT_INTERVAL_MS,
   ENOUGH_TO_SHARE,
   GroupCommit,
-} from '../../../../../src/backend/storage/embedded/group-commit.ts'
-import { manualRuntime } from '../../../../support/manual-runtime.ts'
+} from '#src/backend/storage/embedded/group-commit.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 const DEADLINE_MS = 20_000
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import * as lmdb from 'lmdb'
-import { encodeKey, keyEncoder } from '../../../../../src/backend/storage/embedded/keys.ts'
-import { escapeKey, MAX_KEY_BYTES } from '../../../../../src/backend/storage/keys.ts'
-import { hostileString } from '../../../../support/hostile-strings.ts'
+import { encodeKey, keyEncoder } from '#src/backend/storage/embedded/keys.ts'
+import { escapeKey, MAX_KEY_BYTES } from '#src/backend/storage/keys.ts'
+import { hostileString } from '#support/hostile-strings.ts'
 
 const decode = (bytes: Uint8Array) => keyEncoder.readKey(bytes, 0, bytes.length)
 const plainEncoding: (key: lmdb.Key) => Buffer = Reflect.get(lmdb, 'keyValueToBuffer')

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import type { ListPosition } from '../../../../../src/backend/sessions/ports.ts'
-import type { ActiveSession, EndedSession } from '../../../../../src/backend/sessions/session.ts'
+import type { ListPosition } from '#src/backend/sessions/ports.ts'
+import type { ActiveSession, EndedSession } from '#src/backend/sessions/session.ts'
 import {
   encodeCount,
   decodeCount,
@@ -14,8 +14,8 @@ import {
   decodePosition,
   encodeSession,
   decodeSession,
-} from '../../../../../src/backend/storage/embedded/rows.ts'
-import { anyString } from '../../../../support/any-string.ts'
+} from '#src/backend/storage/embedded/rows.ts'
+import { anyString } from '#support/any-string.ts'
 
 const owner = anyString({ minLength: 1, maxLength: 128 })
 const fields = {

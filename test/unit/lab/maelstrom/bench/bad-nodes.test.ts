@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import type { RunOptions } from '../../../../../src/lab/maelstrom/bench/run/run-options.ts'
-import type { NodeProgram } from '../../../../../src/lab/maelstrom/node/node-port.ts'
+import type { RunOptions } from '#src/lab/maelstrom/bench/run/run-options.ts'
+import type { NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
 import { counterNode } from './nodes/counter-nodes.ts'
 import { crashing, echo, repeatedIds, shouting, silent, uniqueIds } from './nodes/id-nodes.ts'
 import { kafkaNode } from './nodes/kafka-nodes.ts'

@@ -3,17 +3,13 @@ import {
   checkCounter,
   type CounterOperation,
   checkUniqueIds,
-} from '../../../../../src/lab/maelstrom/bench/checkers/simple.ts'
-import { checkSet, type SetOperation } from '../../../../../src/lab/maelstrom/bench/checkers/set.ts'
-import { checkKafka } from '../../../../../src/lab/maelstrom/bench/checkers/kafka.ts'
-import type { KafkaOperation } from '../../../../../src/lab/maelstrom/bench/checkers/kafka-history.ts'
-import { quantiles, worst } from '../../../../../src/lab/maelstrom/bench/checkers/verdict.ts'
-import {
-  checkExamples,
-  isAsExpected,
-  examplesTable,
-} from '../../../../support/maelstrom/checkers/examples.ts'
-import { info, ok, buildHistory } from '../../../../support/maelstrom/checkers/example.ts'
+} from '#src/lab/maelstrom/bench/checkers/simple.ts'
+import { checkSet, type SetOperation } from '#src/lab/maelstrom/bench/checkers/set.ts'
+import { checkKafka } from '#src/lab/maelstrom/bench/checkers/kafka.ts'
+import type { KafkaOperation } from '#src/lab/maelstrom/bench/checkers/kafka-history.ts'
+import { quantiles, worst } from '#src/lab/maelstrom/bench/checkers/verdict.ts'
+import { checkExamples, isAsExpected, examplesTable } from '#support/maelstrom/checkers/examples.ts'
+import { info, ok, buildHistory } from '#support/maelstrom/checkers/example.ts'
 
 const cases = checkExamples()
 

@@ -1,21 +1,21 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../../src/base/rng.ts'
-import { VirtualClock } from '../../../../../src/lab/maelstrom/bench/clock.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { VirtualClock } from '#src/lab/maelstrom/bench/clock.ts'
 import {
   isolateOne,
   majoritiesRing,
   minority,
   randomHalves,
   createNemesis,
-} from '../../../../../src/lab/maelstrom/bench/network/nemesis.ts'
-import { Journal, MAX_TYPES } from '../../../../../src/lab/maelstrom/bench/network/journal.ts'
+} from '#src/lab/maelstrom/bench/network/nemesis.ts'
+import { Journal, MAX_TYPES } from '#src/lab/maelstrom/bench/network/journal.ts'
 import {
   drawLatency,
   type Latency,
   type Delivery,
   Network,
-} from '../../../../../src/lab/maelstrom/bench/network/network.ts'
-import { buildTopology } from '../../../../../src/lab/maelstrom/bench/network/topologies.ts'
+} from '#src/lab/maelstrom/bench/network/network.ts'
+import { buildTopology } from '#src/lab/maelstrom/bench/network/topologies.ts'
 
 const nodes = ['n0', 'n1', 'n2', 'n3', 'n4']
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../../src/base/rng.ts'
-import { attachClient } from '../../../../../src/lab/maelstrom/bench/client.ts'
-import { ProtocolErrors } from '../../../../../src/lab/maelstrom/bench/checkers/general.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { attachClient } from '#src/lab/maelstrom/bench/client.ts'
+import { ProtocolErrors } from '#src/lab/maelstrom/bench/checkers/general.ts'
 import {
   readReply,
   type Reply,
@@ -11,11 +11,11 @@ import {
   MESSAGES_READ_OK,
   POLL_OK,
   SEND_OK,
-} from '../../../../../src/lab/maelstrom/bench/replies.ts'
-import { VirtualClock } from '../../../../../src/lab/maelstrom/bench/clock.ts'
-import { Journal } from '../../../../../src/lab/maelstrom/bench/network/journal.ts'
-import { Network } from '../../../../../src/lab/maelstrom/bench/network/network.ts'
-import type { Body } from '../../../../../src/lab/maelstrom/protocol/messages.ts'
+} from '#src/lab/maelstrom/bench/replies.ts'
+import { VirtualClock } from '#src/lab/maelstrom/bench/clock.ts'
+import { Journal } from '#src/lab/maelstrom/bench/network/journal.ts'
+import { Network } from '#src/lab/maelstrom/bench/network/network.ts'
+import type { Body } from '#src/lab/maelstrom/protocol/messages.ts'
 
 describe('a reply body', () => {
   it.each([

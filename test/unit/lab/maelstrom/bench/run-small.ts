@@ -1,9 +1,9 @@
-import { assert } from '../../../../../src/base/errors.ts'
-import { LOAD_KINDS } from '../../../../../src/lab/maelstrom/bench/load/loads.ts'
-import { DEFAULT_OPTIONS, type RunOptions } from '../../../../../src/lab/maelstrom/bench/run/run-options.ts'
-import type { FinishedRun } from '../../../../../src/lab/maelstrom/bench/report/evaluate-run.ts'
-import { runInProcess } from '../../../../../src/lab/maelstrom/bench/run/in-process.ts'
-import type { NodeProgram } from '../../../../../src/lab/maelstrom/node/node-port.ts'
+import { assert } from '#src/base/errors.ts'
+import { LOAD_KINDS } from '#src/lab/maelstrom/bench/load/loads.ts'
+import { DEFAULT_OPTIONS, type RunOptions } from '#src/lab/maelstrom/bench/run/run-options.ts'
+import type { FinishedRun } from '#src/lab/maelstrom/bench/report/evaluate-run.ts'
+import { runInProcess } from '#src/lab/maelstrom/bench/run/in-process.ts'
+import type { NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
 
 /** A short run in virtual time. */
 export function runSmall(

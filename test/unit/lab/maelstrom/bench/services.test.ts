@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../../src/base/rng.ts'
-import { linKv, linTso, lwwKv, seqKv, type Service } from '../../../../../src/lab/maelstrom/bench/services.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { linKv, linTso, lwwKv, seqKv, type Service } from '#src/lab/maelstrom/bench/services.ts'
 
 const write = (key: unknown, value: unknown) => ({ type: 'write', key, value })
 const read = (key: unknown) => ({ type: 'read', key })

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { checkSeed } from '../../../../../src/lab/simulator/campaign.ts'
-import { drawChaosPlan } from '../../../../../src/lab/simulator/cluster/chaos/chaos-plan.ts'
-import { checkMeshSeed, runMeshSeed } from '../../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
-import { runChaos, SETTLE_LIMIT_MS } from '../../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
+import { checkSeed } from '#src/lab/simulator/campaign.ts'
+import { drawChaosPlan } from '#src/lab/simulator/cluster/chaos/chaos-plan.ts'
+import { checkMeshSeed, runMeshSeed } from '#src/lab/simulator/cluster/chaos/mesh-seeds.ts'
+import { runChaos, SETTLE_LIMIT_MS } from '#src/lab/simulator/cluster/chaos/run-chaos.ts'
 
 /** Skips the first seeds, which generate large meshes. The deep and full tests run more seeds. */
 const FIRST_SEED = 9

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../../src/base/rng.ts'
-import { Membership } from '../../../../../src/mesh/membership/membership.ts'
-import { TIMING_PRESETS } from '../../../../../src/mesh/membership/timing.ts'
-import type { MemberRow } from '../../../../../src/mesh/wire/messages.ts'
-import { readPartitions } from '../../../../../src/lab/simulator/world/schedule.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { Membership } from '#src/mesh/membership/membership.ts'
+import { TIMING_PRESETS } from '#src/mesh/membership/timing.ts'
+import type { MemberRow } from '#src/mesh/wire/messages.ts'
+import { readPartitions } from '#src/lab/simulator/world/schedule.ts'
 import { run } from './watched-run.ts'
 
 function row(name: string, changes: Partial<MemberRow> = {}): MemberRow {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { seededStream } from '../../../../../src/base/rng.ts'
-import { presetConfig } from '../../../../../src/mesh/engine/config.ts'
-import type { Effect, MeshEvent } from '../../../../../src/mesh/engine/port.ts'
-import { Engine } from '../../../../../src/mesh/engine/engine.ts'
-import { encodeFrame } from '../../../../../src/mesh/wire/frame.ts'
-import { type Message, NEWEST_VERSION } from '../../../../../src/mesh/wire/messages.ts'
+import { seededStream } from '#src/base/rng.ts'
+import { presetConfig } from '#src/mesh/engine/config.ts'
+import type { Effect, MeshEvent } from '#src/mesh/engine/port.ts'
+import { Engine } from '#src/mesh/engine/engine.ts'
+import { encodeFrame } from '#src/mesh/wire/frame.ts'
+import { type Message, NEWEST_VERSION } from '#src/mesh/wire/messages.ts'
 
 const GENERATION = 6
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { MERGE_KINDS } from '../../../../../src/lab/simulator/cluster/cluster-options.ts'
-import { readCuts, readPartitions, readRestarts } from '../../../../../src/lab/simulator/world/schedule.ts'
+import { MERGE_KINDS } from '#src/lab/simulator/cluster/cluster-options.ts'
+import { readCuts, readPartitions, readRestarts } from '#src/lab/simulator/world/schedule.ts'
 import { run, watched } from './watched-run.ts'
 
 const partitions = readPartitions('--partition', ['node-0,node-1|node-2,node-3@1s-3s'], 4)

@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { compareDetectors, runCluster } from '../../../../../src/lab/simulator/cluster/run/cluster-run.ts'
-import { NO_DELAY } from '../../../../../src/lab/simulator/cluster/cluster-world.ts'
+import { compareDetectors, runCluster } from '#src/lab/simulator/cluster/run/cluster-run.ts'
+import { NO_DELAY } from '#src/lab/simulator/cluster/cluster-world.ts'
 import {
   readChurn,
   readPauses,
   readRestarts,
   readSlowness,
   readStops,
-} from '../../../../../src/lab/simulator/world/schedule.ts'
+} from '#src/lab/simulator/world/schedule.ts'
 import { QUIET, run, eventKinds, watched } from './watched-run.ts'
 
 const LOSSY = { ...NO_DELAY, fastestMs: 1, slowestMs: 40, lossShare: 0.05, heldUpShare: 0.05, heldUpMs: 300 }

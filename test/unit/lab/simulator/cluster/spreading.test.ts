@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { presetConfig } from '../../../../../src/mesh/engine/config.ts'
-import { ClusterWorld, NO_DELAY } from '../../../../../src/lab/simulator/cluster/cluster-world.ts'
-import { drawClock, type SimNode } from '../../../../../src/lab/simulator/cluster/sim-node.ts'
+import { presetConfig } from '#src/mesh/engine/config.ts'
+import { ClusterWorld, NO_DELAY } from '#src/lab/simulator/cluster/cluster-world.ts'
+import { drawClock, type SimNode } from '#src/lab/simulator/cluster/sim-node.ts'
 
 const NODES = 12
 const LINKS = { ...NO_DELAY, fastestMs: 5, slowestMs: 20 }

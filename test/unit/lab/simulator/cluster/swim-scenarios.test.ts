@@ -1,11 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { TIMING_PRESETS } from '../../../../../src/mesh/membership/timing.ts'
-import {
-  readCuts,
-  readPartitions,
-  readPauses,
-  readStops,
-} from '../../../../../src/lab/simulator/world/schedule.ts'
+import { TIMING_PRESETS } from '#src/mesh/membership/timing.ts'
+import { readCuts, readPartitions, readPauses, readStops } from '#src/lab/simulator/world/schedule.ts'
 import { run, eventKinds, watched } from './watched-run.ts'
 
 const kills = readStops('--kill', ['node-3@500ms'], 6)

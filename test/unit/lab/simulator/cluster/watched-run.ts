@@ -3,13 +3,13 @@ import {
   DEFAULT_CLUSTER,
   type FaultSchedule,
   NO_FAULTS,
-} from '../../../../../src/lab/simulator/cluster/cluster-options.ts'
+} from '#src/lab/simulator/cluster/cluster-options.ts'
 import {
   type ClusterReport,
   runCluster,
   type TracedMessage,
-} from '../../../../../src/lab/simulator/cluster/run/cluster-run.ts'
-import type { TimelineEvent } from '../../../../../src/lab/simulator/cluster/run/views.ts'
+} from '#src/lab/simulator/cluster/run/cluster-run.ts'
+import type { TimelineEvent } from '#src/lab/simulator/cluster/run/views.ts'
 
 export interface WatchedRun {
   readonly report: ClusterReport

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
-import { expectedRounds, fitLine, textbookPush } from '../../../../../src/lab/simulator/compare/scaling.ts'
-import { manyRuns } from '../../../../../src/lab/simulator/compare/many-runs.ts'
-import { runBench } from '../../../../../src/lab/simulator/compare/run-bench.ts'
-import { benchCsv } from '../../../../../src/lab/simulator/report/bench/bench-csv.ts'
-import { formatBench } from '../../../../../src/lab/simulator/report/bench/bench-text.ts'
+import { expectedRounds, fitLine, textbookPush } from '#src/lab/simulator/compare/scaling.ts'
+import { manyRuns } from '#src/lab/simulator/compare/many-runs.ts'
+import { runBench } from '#src/lab/simulator/compare/run-bench.ts'
+import { benchCsv } from '#src/lab/simulator/report/bench/bench-csv.ts'
+import { formatBench } from '#src/lab/simulator/report/bench/bench-text.ts'
 
 const TIMELESS = { wallMs: () => 0, memoryBytes: () => 0 }
 const SEEDS = { from: 1, seeds: 100 }

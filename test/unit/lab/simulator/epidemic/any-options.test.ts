@@ -1,12 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { type RandomStream, integerBelow, seededStream } from '../../../../../src/base/rng.ts'
-import { Epidemic, runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
-import { OptionError } from '../../../../../src/lab/simulator/epidemic/settings.ts'
-import {
-  type EpidemicOptions,
-  STRATEGIES,
-  TOPOLOGIES,
-} from '../../../../../src/lab/simulator/epidemic/options.ts'
+import { type RandomStream, integerBelow, seededStream } from '#src/base/rng.ts'
+import { Epidemic, runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
+import { OptionError } from '#src/lab/simulator/epidemic/settings.ts'
+import { type EpidemicOptions, STRATEGIES, TOPOLOGIES } from '#src/lab/simulator/epidemic/options.ts'
 
 const RUNS = 150
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { BloomBank, bloomBytes } from '../../../../../src/lab/simulator/epidemic/bloom-bank.ts'
-import { TICKS_PER_MS } from '../../../../../src/lab/simulator/epidemic/options.ts'
+import { BloomBank, bloomBytes } from '#src/lab/simulator/epidemic/bloom-bank.ts'
+import { TICKS_PER_MS } from '#src/lab/simulator/epidemic/options.ts'
 
 const options = {
   nodes: 20,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import type { EpidemicReport } from '../../../../../src/lab/simulator/epidemic/report.ts'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
+import type { EpidemicReport } from '#src/lab/simulator/epidemic/report.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
 
 const RUNS = 1000
 

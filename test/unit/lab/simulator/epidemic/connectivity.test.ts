@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { Connectivity } from '../../../../../src/lab/simulator/epidemic/faults.ts'
-import { TICKS_PER_MS } from '../../../../../src/lab/simulator/epidemic/options.ts'
+import { Connectivity } from '#src/lab/simulator/epidemic/faults.ts'
+import { TICKS_PER_MS } from '#src/lab/simulator/epidemic/options.ts'
 
 const at = (ms: number) => ms * TICKS_PER_MS
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { PRODUCTION_STRATEGIES } from '../../../../../src/lab/simulator/epidemic/options.ts'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
+import { PRODUCTION_STRATEGIES } from '#src/lab/simulator/epidemic/options.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
 
 describe('a run that does not converge', () => {
   it('ends at its time limit and reports the failure', () => {

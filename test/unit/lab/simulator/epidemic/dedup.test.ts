@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { Epidemic, runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
-import type { EpidemicOptions } from '../../../../../src/lab/simulator/epidemic/options.ts'
+import { Epidemic, runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
+import type { EpidemicOptions } from '#src/lab/simulator/epidemic/options.ts'
 
 function deliveries(options: EpidemicOptions): Map<string, number> {
   const counts = new Map<string, number>()

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { fnv1a } from '../../../../../src/base/rng.ts'
-import type { EpidemicOptions } from '../../../../../src/lab/simulator/epidemic/options.ts'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
+import { fnv1a } from '#src/base/rng.ts'
+import type { EpidemicOptions } from '#src/lab/simulator/epidemic/options.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
 
 /** Together, these runs cover every strategy, topology, latency model and fault. */
 const RUNS: ReadonlyArray<readonly [hash: string, options: EpidemicOptions]> = [

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { fnv1a } from '../../../../../src/base/rng.ts'
-import { exp, ln, normalQuantile } from '../../../../../src/lab/simulator/epidemic/exact-math.ts'
+import { fnv1a } from '#src/base/rng.ts'
+import { exp, ln, normalQuantile } from '#src/lab/simulator/epidemic/exact-math.ts'
 
 const RELATIVE_ERROR = 4e-15
 

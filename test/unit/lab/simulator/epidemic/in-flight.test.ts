@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { SeededRandom } from '../../../../../src/base/rng.ts'
+import { SeededRandom } from '#src/base/rng.ts'
 import {
   markAsCopy,
   GIVE,
@@ -10,7 +10,7 @@ import {
   PUSH,
   unpackReceiver,
   unpackSender,
-} from '../../../../../src/lab/simulator/epidemic/in-flight.ts'
+} from '#src/lab/simulator/epidemic/in-flight.ts'
 
 interface Sent {
   readonly to: number

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { SeededRandom } from '../../../../../src/base/rng.ts'
-import { LatencyTable, meanMs, regionMs, REGIONS } from '../../../../../src/lab/simulator/epidemic/latency.ts'
-import { type Latency, TICKS_PER_MS } from '../../../../../src/lab/simulator/epidemic/options.ts'
+import { SeededRandom } from '#src/base/rng.ts'
+import { LatencyTable, meanMs, regionMs, REGIONS } from '#src/lab/simulator/epidemic/latency.ts'
+import { type Latency, TICKS_PER_MS } from '#src/lab/simulator/epidemic/options.ts'
 
 function sampleMs(latency: Latency, count = 40_000): number[] {
   const table = new LatencyTable(latency)

@@ -4,10 +4,10 @@ import {
   REPEAT_TO,
   STRATEGIES,
   TOPOLOGIES,
-} from '../../../../../src/lab/simulator/epidemic/options.ts'
-import type { MessageType } from '../../../../../src/lab/simulator/epidemic/observer.ts'
-import { type EpidemicReport, MAX_KEYS_REPORTED } from '../../../../../src/lab/simulator/epidemic/report.ts'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
+} from '#src/lab/simulator/epidemic/options.ts'
+import type { MessageType } from '#src/lab/simulator/epidemic/observer.ts'
+import { type EpidemicReport, MAX_KEYS_REPORTED } from '#src/lab/simulator/epidemic/report.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
 
 interface Send {
   readonly atMs: number

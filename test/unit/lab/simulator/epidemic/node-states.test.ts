@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { Epidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
+import { Epidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
 import {
   COUNTER,
   GREATEST,
@@ -10,8 +10,8 @@ import {
   NodeStates,
   SIBLINGS,
   type Write,
-} from '../../../../../src/lab/simulator/epidemic/written-values.ts'
-import type { EpidemicOptions } from '../../../../../src/lab/simulator/epidemic/options.ts'
+} from '#src/lab/simulator/epidemic/written-values.ts'
+import type { EpidemicOptions } from '#src/lab/simulator/epidemic/options.ts'
 
 /** Two nodes write the same key simultaneously. A later third write has seen at most one of those writes. */
 const WRITES: readonly Write[] = [

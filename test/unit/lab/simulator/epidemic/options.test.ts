@@ -1,10 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import {
-  checkEpidemicOptions,
-  OptionError,
-  resolveSettings,
-} from '../../../../../src/lab/simulator/epidemic/settings.ts'
-import { TICKS_PER_MS } from '../../../../../src/lab/simulator/epidemic/options.ts'
+import { checkEpidemicOptions, OptionError, resolveSettings } from '#src/lab/simulator/epidemic/settings.ts'
+import { TICKS_PER_MS } from '#src/lab/simulator/epidemic/options.ts'
 
 function rejection(options: object): string {
   try {

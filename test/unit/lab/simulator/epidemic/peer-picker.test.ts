@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { SeededRandom } from '../../../../../src/base/rng.ts'
-import { NO_NODE, PeerPicker } from '../../../../../src/lab/simulator/epidemic/sender.ts'
-import { FullLinks, ListedLinks, ringEnds } from '../../../../../src/lab/simulator/epidemic/topologies.ts'
+import { SeededRandom } from '#src/base/rng.ts'
+import { NO_NODE, PeerPicker } from '#src/lab/simulator/epidemic/sender.ts'
+import { FullLinks, ListedLinks, ringEnds } from '#src/lab/simulator/epidemic/topologies.ts'
 
 function picks(picker: PeerPicker, node: number, except: number, count: number): number[] {
   const picked = picker.pick(node, except, count)

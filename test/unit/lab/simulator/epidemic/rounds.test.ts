@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { SeededRandom } from '../../../../../src/base/rng.ts'
-import { type RoundOrder, Rounds } from '../../../../../src/lab/simulator/epidemic/rounds.ts'
+import { SeededRandom } from '#src/base/rng.ts'
+import { type RoundOrder, Rounds } from '#src/lab/simulator/epidemic/rounds.ts'
 
 function actingAt(rounds: Rounds, nodes: number, tick: number): number[] {
   const first = rounds.first(tick)

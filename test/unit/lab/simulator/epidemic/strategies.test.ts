@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import type { EpidemicOptions } from '../../../../../src/lab/simulator/epidemic/options.ts'
-import type { MessageType } from '../../../../../src/lab/simulator/epidemic/observer.ts'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
+import type { EpidemicOptions } from '#src/lab/simulator/epidemic/options.ts'
+import type { MessageType } from '#src/lab/simulator/epidemic/observer.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
 
 /** Returns the trace of a small run, with one line per message. */
 function traceLines(options: EpidemicOptions): string[] {

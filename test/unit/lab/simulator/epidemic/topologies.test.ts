@@ -1,12 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { SeededRandom } from '../../../../../src/base/rng.ts'
-import {
-  type EpidemicOptions,
-  TOPOLOGIES,
-  type Topology,
-} from '../../../../../src/lab/simulator/epidemic/options.ts'
-import { resolveSettings } from '../../../../../src/lab/simulator/epidemic/settings.ts'
-import { type Links, linksFor } from '../../../../../src/lab/simulator/epidemic/topologies.ts'
+import { SeededRandom } from '#src/base/rng.ts'
+import { type EpidemicOptions, TOPOLOGIES, type Topology } from '#src/lab/simulator/epidemic/options.ts'
+import { resolveSettings } from '#src/lab/simulator/epidemic/settings.ts'
+import { type Links, linksFor } from '#src/lab/simulator/epidemic/topologies.ts'
 
 const NODES = 101
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import type { EpidemicOptions, Latency } from '../../../../../src/lab/simulator/epidemic/options.ts'
-import { formatLatency, readLatency } from '../../../../../src/lab/simulator/serve/latency-format.ts'
-import { toParameters, readParameters } from '../../../../../src/lab/simulator/serve/parameters.ts'
+import type { EpidemicOptions, Latency } from '#src/lab/simulator/epidemic/options.ts'
+import { formatLatency, readLatency } from '#src/lab/simulator/serve/latency-format.ts'
+import { toParameters, readParameters } from '#src/lab/simulator/serve/parameters.ts'
 
 const LATENCIES: ReadonlyArray<readonly [text: string, latency: Latency]> = [
   ['10ms', { kind: 'constant', ms: 10 }],

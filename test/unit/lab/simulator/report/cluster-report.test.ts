@@ -1,10 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import type { TimelineEvent } from '../../../../../src/lab/simulator/cluster/run/views.ts'
-import {
-  groupEvents,
-  formatEventGroup,
-} from '../../../../../src/lab/simulator/report/cluster/timeline-text.ts'
-import { opinionSpans, truthSpans } from '../../../../../src/lab/simulator/report/cluster/opinions.ts'
+import type { TimelineEvent } from '#src/lab/simulator/cluster/run/views.ts'
+import { groupEvents, formatEventGroup } from '#src/lab/simulator/report/cluster/timeline-text.ts'
+import { opinionSpans, truthSpans } from '#src/lab/simulator/report/cluster/opinions.ts'
 
 type Row = readonly [atMs: number, observer: string, kind: TimelineEvent['kind'], subject: string]
 

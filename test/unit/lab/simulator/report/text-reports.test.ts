@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { compact, csv, grouped, percent, short } from '../../../../../src/lab/simulator/report/format.ts'
+import { compact, csv, grouped, percent, short } from '#src/lab/simulator/report/format.ts'
 import {
   formatEpidemic,
   epidemicCsv,
   roundLines,
-} from '../../../../../src/lab/simulator/report/epidemic/epidemic-report.ts'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
-import { seedRow, seedsCsv, formatSeeds } from '../../../../../src/lab/simulator/report/epidemic/seeds.ts'
-import type { EpidemicReport } from '../../../../../src/lab/simulator/epidemic/report.ts'
+} from '#src/lab/simulator/report/epidemic/epidemic-report.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
+import { seedRow, seedsCsv, formatSeeds } from '#src/lab/simulator/report/epidemic/seeds.ts'
+import type { EpidemicReport } from '#src/lab/simulator/epidemic/report.ts'
 
 const report = runEpidemic({ seed: 1 })
 const changed = (fields: Partial<EpidemicReport>): EpidemicReport => ({ ...report, ...fields })

@@ -1,14 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { Epidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
-import {
-  MERGE_RULES,
-  NodeStates,
-  type Write,
-} from '../../../../../src/lab/simulator/epidemic/written-values.ts'
-import type { EpidemicOptions } from '../../../../../src/lab/simulator/epidemic/options.ts'
-import { plainContent } from '../../../../../src/lab/simulator/epidemic/report.ts'
-import { traceLine } from '../../../../../src/lab/simulator/report/epidemic/epidemic-report.ts'
-import { MAX_PAYLOAD_KEYS } from '../../../../../src/lab/simulator/report/envelope.ts'
+import { Epidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
+import { MERGE_RULES, NodeStates, type Write } from '#src/lab/simulator/epidemic/written-values.ts'
+import type { EpidemicOptions } from '#src/lab/simulator/epidemic/options.ts'
+import { plainContent } from '#src/lab/simulator/epidemic/report.ts'
+import { traceLine } from '#src/lab/simulator/report/epidemic/epidemic-report.ts'
+import { MAX_PAYLOAD_KEYS } from '#src/lab/simulator/report/envelope.ts'
 
 interface Line {
   readonly from: string

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
-import { BoundedRuns, MAX_RUNS_AT_ONCE } from '../../../../../src/lab/simulator/serve/bounded-runs.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
+import { BoundedRuns, MAX_RUNS_AT_ONCE } from '#src/lab/simulator/serve/bounded-runs.ts'
 
 const forever = new AbortController().signal
 

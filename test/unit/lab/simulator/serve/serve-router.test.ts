@@ -2,8 +2,8 @@ import { request as httpRequest } from 'node:http'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { type RequestHandler, Router } from 'express'
 import request from 'supertest'
-import { serveRouter } from '../../../../../src/lab/simulator/serve/serve-simulator.ts'
-import type { HttpServer } from '../../../../../src/platform/http/listen.ts'
+import { serveRouter } from '#src/lab/simulator/serve/serve-simulator.ts'
+import type { HttpServer } from '#src/platform/http/listen.ts'
 
 const HOST = '127.0.0.1'
 const servers: HttpServer[] = []

@@ -1,14 +1,14 @@
 import { connect } from 'node:net'
 import { text as textOf } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
-import { MAX_API_FLOOD_NODES, MAX_API_NODES } from '../../../../../src/lab/simulator/serve/bounded-runs.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
+import { MAX_API_FLOOD_NODES, MAX_API_NODES } from '#src/lab/simulator/serve/bounded-runs.ts'
 import {
   MAX_TARGET_LENGTH,
   type SimulatorServer,
   serveSimulator,
-} from '../../../../../src/lab/simulator/serve/serve-simulator.ts'
-import { MAX_LISTED_LINKS, MAX_LISTED_NODES } from '../../../../../src/lab/simulator/serve/topology-view.ts'
+} from '#src/lab/simulator/serve/serve-simulator.ts'
+import { MAX_LISTED_LINKS, MAX_LISTED_NODES } from '#src/lab/simulator/serve/topology-view.ts'
 
 let server: SimulatorServer
 const errors: unknown[] = []

@@ -2,8 +2,8 @@ import { setImmediate } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
 import type { RequestHandler } from 'express'
 import request from 'supertest'
-import { ANONYMOUS, type Caller, unauthorized } from '../../../../../src/platform/http/callers.ts'
-import { createAuth } from '../../../../../src/platform/http/middleware/auth.ts'
+import { ANONYMOUS, type Caller, unauthorized } from '#src/platform/http/callers.ts'
+import { createAuth } from '#src/platform/http/middleware/auth.ts'
 import { testApp } from '../test-app.ts'
 
 const CALLERS: Record<string, Caller> = {

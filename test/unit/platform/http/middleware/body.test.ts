@@ -2,16 +2,11 @@ import { once } from 'node:events'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import type { RequestHandler } from 'express'
 import request from 'supertest'
-import { parseBigIntJson } from '../../../../../src/base/exact-json.ts'
-import {
-  exactJsonBody,
-  jsonBody,
-  MAX_BODY_DEPTH,
-  rawBody,
-} from '../../../../../src/platform/http/middleware/body.ts'
-import { RequestRejectedError } from '../../../../../src/platform/http/problems.ts'
-import { Wire } from '../../../../support/e2e/http-wire.ts'
-import { eventually } from '../../../../support/eventually.ts'
+import { parseBigIntJson } from '#src/base/exact-json.ts'
+import { exactJsonBody, jsonBody, MAX_BODY_DEPTH, rawBody } from '#src/platform/http/middleware/body.ts'
+import { RequestRejectedError } from '#src/platform/http/problems.ts'
+import { Wire } from '#support/e2e/http-wire.ts'
+import { eventually } from '#support/eventually.ts'
 import { closeServers, serve, testApp } from '../test-app.ts'
 
 afterEach(closeServers)

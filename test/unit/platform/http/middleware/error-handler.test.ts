@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../src/backend/storage/errors.ts'
-import { InvariantError, isError, OverloadedError } from '../../../../../src/base/errors.ts'
-import { problemKind, RequestRejectedError } from '../../../../../src/platform/http/problems.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { InvariantError, isError, OverloadedError } from '#src/base/errors.ts'
+import { problemKind, RequestRejectedError } from '#src/platform/http/problems.ts'
 import { testApp, testDeps } from '../test-app.ts'
 
 const failWith = (error: unknown) => testApp((app) => app.get('/', () => Promise.reject(error)))

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { serveInMemory, type SimRequest } from '../../../../support/simulation/world/sim-http.ts'
-import { LoadShedder, MAX_QUEUE_LENGTH } from '../../../../../src/platform/http/middleware/load-shedding.ts'
+import { serveInMemory, type SimRequest } from '#support/simulation/world/sim-http.ts'
+import { LoadShedder, MAX_QUEUE_LENGTH } from '#src/platform/http/middleware/load-shedding.ts'
 import { testApp, testDeps, TIMEOUT_MS } from '../test-app.ts'
 
 const OVERLOADED = {

@@ -1,11 +1,7 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import {
-  checkHost,
-  checkRequest,
-  defaultHeaders,
-} from '../../../../../src/platform/http/middleware/request-checks.ts'
-import { Wire } from '../../../../support/e2e/http-wire.ts'
+import { checkHost, checkRequest, defaultHeaders } from '#src/platform/http/middleware/request-checks.ts'
+import { Wire } from '#support/e2e/http-wire.ts'
 import { closeServers, serve, testApp } from '../test-app.ts'
 
 afterEach(closeServers)

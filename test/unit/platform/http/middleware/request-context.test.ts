@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { type Deadline, within } from '../../../../../src/base/runtime-port.ts'
-import { Wire } from '../../../../support/e2e/http-wire.ts'
-import { eventually } from '../../../../support/eventually.ts'
+import { type Deadline, within } from '#src/base/runtime-port.ts'
+import { Wire } from '#support/e2e/http-wire.ts'
+import { eventually } from '#support/eventually.ts'
 import { closeServers, serve, testApp, testDeps, TIMEOUT_MS } from '../test-app.ts'
 
 afterEach(closeServers)

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { ANONYMOUS } from '../../../../../src/platform/http/callers.ts'
-import { LINES_PER_MINUTE } from '../../../../../src/platform/http/log-budget.ts'
-import { createAuth } from '../../../../../src/platform/http/middleware/auth.ts'
-import { logQuietly } from '../../../../../src/platform/http/middleware/request-log.ts'
+import { ANONYMOUS } from '#src/platform/http/callers.ts'
+import { LINES_PER_MINUTE } from '#src/platform/http/log-budget.ts'
+import { createAuth } from '#src/platform/http/middleware/auth.ts'
+import { logQuietly } from '#src/platform/http/middleware/request-log.ts'
 import { testApp, testDeps } from '../test-app.ts'
 
 function createServer(deps = testDeps()) {

@@ -1,15 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { Cells } from '../../../../../web/lab/stage/cells.ts'
-import { DOWN, INFORMED } from '../../../../../web/lab/stage/run-history.ts'
-import { MAX_DRAWN_NODES, placeNodes, type Shape } from '../../../../../web/lab/stage/layout.ts'
-import {
-  collectLinks,
-  crossedLinks,
-  type Link,
-  linkAt,
-  nodeAt,
-  nodePoint,
-} from '../../../../../web/lab/stage/links.ts'
+import { Cells } from '#web/lab/stage/cells.ts'
+import { DOWN, INFORMED } from '#web/lab/stage/run-history.ts'
+import { MAX_DRAWN_NODES, placeNodes, type Shape } from '#web/lab/stage/layout.ts'
+import { collectLinks, crossedLinks, type Link, linkAt, nodeAt, nodePoint } from '#web/lab/stage/links.ts'
 
 const SHAPES: readonly Shape[] = ['circle', 'rows', 'two-sides']
 

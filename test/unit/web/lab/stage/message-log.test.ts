@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { MessageLog } from '../../../../../web/lab/stage/message-log.ts'
+import { MessageLog } from '#web/lab/stage/message-log.ts'
 
 const MANY = 1_000
 const under = (log: MessageLog, atMs: number, limit = MANY) => [...log.inFlight(atMs, limit)]

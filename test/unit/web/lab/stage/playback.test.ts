@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import type { EpidemicOptions } from '../../../../../src/lab/simulator/epidemic/options.ts'
-import { runEpidemic } from '../../../../../src/lab/simulator/epidemic/epidemic.ts'
-import { DOWN, UNINFORMED, INFORMED } from '../../../../../web/lab/stage/run-history.ts'
-import { type Action, Playback } from '../../../../../web/lab/stage/playback.ts'
+import type { EpidemicOptions } from '#src/lab/simulator/epidemic/options.ts'
+import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
+import { DOWN, UNINFORMED, INFORMED } from '#web/lab/stage/run-history.ts'
+import { type Action, Playback } from '#web/lab/stage/playback.ts'
 
 const OPTIONS: EpidemicOptions = {
   nodes: 20,

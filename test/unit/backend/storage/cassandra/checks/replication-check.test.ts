@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { checkReplication } from '../../../../../../src/backend/storage/cassandra/checks/replication-check.ts'
+import { checkReplication } from '#src/backend/storage/cassandra/checks/replication-check.ts'
 import { clusterOf, nodesIn } from '../sessions/clusters.ts'
 
 function check(

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { checkSettings } from '../../../../../../src/backend/storage/cassandra/checks/settings-check.ts'
+import { checkSettings } from '#src/backend/storage/cassandra/checks/settings-check.ts'
 import { clusterOf, nodesIn } from '../sessions/clusters.ts'
 
 const CASSANDRA_DEFAULTS = {

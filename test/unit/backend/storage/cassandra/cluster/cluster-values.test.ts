@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { CassandraClusterValues } from '../../../../../../src/backend/storage/cassandra/cluster/cluster-values.ts'
-import { consistencyLevels } from '../../../../../../src/backend/storage/cassandra/connection/levels.ts'
-import { DEFAULT_SESSION_SETTINGS } from '../../../../../../src/backend/sessions/session.ts'
+import { CassandraClusterValues } from '#src/backend/storage/cassandra/cluster/cluster-values.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
 
 describe('cluster values on Cassandra', () => {
   it('[ACC-32] are written and read at QUORUM under LOCAL_QUORUM, so that no site misses a revocation', async () => {

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
-import { StoreUnavailableError } from '../../../../../../src/backend/storage/errors.ts'
-import { Call, RetryBudget } from '../../../../../../src/backend/storage/cassandra/connection/call.ts'
-import { manualRuntime } from '../../../../../support/manual-runtime.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { Call, RetryBudget } from '#src/backend/storage/cassandra/connection/call.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 type Send = (call: Call, statement: () => Promise<void>) => Promise<unknown>
 

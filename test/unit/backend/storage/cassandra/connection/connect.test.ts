@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { guardControlConnection } from '../../../../../../src/backend/storage/cassandra/connection/connect.ts'
-import { recordingLogger } from '../../../../../support/recording-logger.ts'
+import { guardControlConnection } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
 
 interface DriverInternals {
   controlConnection: { _refresh(): Promise<void>; _refreshControlConnection(): Promise<void> }

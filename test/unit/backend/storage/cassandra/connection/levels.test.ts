@@ -1,15 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { DEFAULT_SESSION_SETTINGS } from '../../../../../../src/backend/sessions/session.ts'
+import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
 import {
   checkSerialLevel,
   replicaDataCenters,
   consistencyLevels,
-} from '../../../../../../src/backend/storage/cassandra/connection/levels.ts'
-import {
-  type CassandraOptions,
-  CONSISTENCIES,
-} from '../../../../../../src/backend/storage/cassandra/options.ts'
+} from '#src/backend/storage/cassandra/connection/levels.ts'
+import { type CassandraOptions, CONSISTENCIES } from '#src/backend/storage/cassandra/options.ts'
 
 const { consistencies } = cassandra.types
 

@@ -2,10 +2,10 @@ import { describe, expect, it } from '@jest/globals'
 import {
   LocalCommitGuard,
   RECHECK_INTERVAL_MS,
-} from '../../../../../../src/backend/storage/cassandra/connection/local-commit.ts'
-import type { CassandraNode } from '../../../../../../src/backend/storage/cassandra/checks/node-settings.ts'
-import { manualRuntime } from '../../../../../support/manual-runtime.ts'
-import { recordingLogger } from '../../../../../support/recording-logger.ts'
+} from '#src/backend/storage/cassandra/connection/local-commit.ts'
+import type { CassandraNode } from '#src/backend/storage/cassandra/checks/node-settings.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
 import { nodesIn } from '../sessions/clusters.ts'
 
 const SAFE_NODES = nodesIn({ eu: 1, us: 1, asia: 1 })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { scanPage } from '../../../../../../src/backend/storage/cassandra/connection/token-scan.ts'
+import { scanPage } from '#src/backend/storage/cassandra/connection/token-scan.ts'
 
 const { readFailure, readTimeout } = cassandra.types.responseErrorCodes
 const TOKENS = [1n - 2n ** 63n, -(2n ** 60n), -1n, 0n, 1n, 2n, 2n ** 62n, 2n ** 63n - 1n]

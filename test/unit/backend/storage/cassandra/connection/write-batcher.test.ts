@@ -1,7 +1,7 @@
 import { setImmediate as endOfTurn } from 'node:timers/promises'
 import { beforeEach, describe, expect, it } from '@jest/globals'
-import type { Statement } from '../../../../../../src/backend/storage/cassandra/connection/statement.ts'
-import { WriteBatcher } from '../../../../../../src/backend/storage/cassandra/connection/write-batcher.ts'
+import type { Statement } from '#src/backend/storage/cassandra/connection/statement.ts'
+import { WriteBatcher } from '#src/backend/storage/cassandra/connection/write-batcher.ts'
 
 const MAX_BATCH_ROWS = 10
 const MANY = 100

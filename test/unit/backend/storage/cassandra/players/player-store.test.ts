@@ -1,14 +1,14 @@
 import type cassandra from 'cassandra-driver'
 import { describe, expect, it } from '@jest/globals'
-import { DeadlineExceededError } from '../../../../../../src/base/errors.ts'
-import { silentLogger } from '../../../../../../src/base/logger-port.ts'
-import { fnv1a } from '../../../../../../src/base/rng.ts'
-import { hashId } from '../../../../../../src/backend/players/player-row.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../../../../../../src/backend/storage/errors.ts'
-import { consistencyLevels } from '../../../../../../src/backend/storage/cassandra/connection/levels.ts'
-import { DriverPlayerTables } from '../../../../../../src/backend/storage/cassandra/players/driver-tables.ts'
-import { CassandraPlayerStore } from '../../../../../../src/backend/storage/cassandra/players/player-store.ts'
-import { manualRuntime } from '../../../../../support/manual-runtime.ts'
+import { DeadlineExceededError } from '#src/base/errors.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { fnv1a } from '#src/base/rng.ts'
+import { hashId } from '#src/backend/players/player-row.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
+import { DriverPlayerTables } from '#src/backend/storage/cassandra/players/driver-tables.ts'
+import { CassandraPlayerStore } from '#src/backend/storage/cassandra/players/player-store.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 
 type Execute = (query: string, params: readonly unknown[]) => Promise<{ readonly rows: readonly object[] }>
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { StoreUnavailableError } from '../../../../../../src/backend/storage/errors.ts'
-import type { SessionSettings } from '../../../../../../src/backend/sessions/session.ts'
-import { SETTINGS_CHECK_MS } from '../../../../../../src/backend/storage/cassandra/schema/session-settings.ts'
-import { recordingLogger } from '../../../../../support/recording-logger.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import type { SessionSettings } from '#src/backend/sessions/session.ts'
+import { SETTINGS_CHECK_MS } from '#src/backend/storage/cassandra/schema/session-settings.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
 import { START_MS, createRepository, settingsOf } from '../sessions/repository-fixture.ts'
 
 describe('session settings that change while the server runs', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { withDeadline } from '../../../../../../src/base/runtime-port.ts'
-import { manualRuntime } from '../../../../../support/manual-runtime.ts'
-import { memorySessionStore, MemoryTables } from '../../../../../support/memory-session-store.ts'
+import { withDeadline } from '#src/base/runtime-port.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { memorySessionStore, MemoryTables } from '#support/memory-session-store.ts'
 import { createRepository, settingsOf } from './repository-fixture.ts'
 
 const HOUR_MS = 3_600_000

@@ -1,6 +1,6 @@
-import { replication } from '../../../../../../src/backend/config/cassandra-parsers.ts'
-import type { ClusterDescription } from '../../../../../../src/backend/storage/cassandra/checks/findings.ts'
-import type { CassandraNode } from '../../../../../../src/backend/storage/cassandra/checks/node-settings.ts'
+import { replication } from '#src/backend/config/cassandra-parsers.ts'
+import type { ClusterDescription } from '#src/backend/storage/cassandra/checks/findings.ts'
+import type { CassandraNode } from '#src/backend/storage/cassandra/checks/node-settings.ts'
 
 export const RECOMMENDED_SETTINGS = {
   commitlog_sync: 'group',

@@ -1,8 +1,8 @@
 import { setImmediate as endOfTurn } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
-import type { Connection } from '../../../../../../src/backend/storage/cassandra/connection/connect.ts'
-import { DriverTables } from '../../../../../../src/backend/storage/cassandra/sessions/driver-tables.ts'
-import { consistencyLevels } from '../../../../../../src/backend/storage/cassandra/connection/levels.ts'
+import type { Connection } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { DriverTables } from '#src/backend/storage/cassandra/sessions/driver-tables.ts'
+import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
 
 const LEVELS = consistencyLevels({
   contactPoints: [],

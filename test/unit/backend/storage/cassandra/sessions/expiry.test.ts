@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { keepAliveWrite } from '../../../../../../src/backend/storage/cassandra/sessions/keep-alives.ts'
+import { keepAliveWrite } from '#src/backend/storage/cassandra/sessions/keep-alives.ts'
 import { START_MS, DEADLINE_MS, createRepository, settingsOf } from './repository-fixture.ts'
 
 const TTL_MS = 60_000

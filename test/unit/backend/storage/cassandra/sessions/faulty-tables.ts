@@ -1,4 +1,4 @@
-import { StoreUnavailableError } from '../../../../../../src/backend/storage/errors.ts'
+import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import {
   type AuthorityRow,
   type Decision,
@@ -7,8 +7,8 @@ import {
   type PlainWrite,
   type ReadLevel,
   type Slot,
-} from '../../../../../../src/backend/storage/cassandra/sessions/table-port.ts'
-import { MemoryTables } from '../../../../../support/memory-session-store.ts'
+} from '#src/backend/storage/cassandra/sessions/table-port.ts'
+import { MemoryTables } from '#support/memory-session-store.ts'
 
 /** The faults that can be injected into the next conditional writes. */
 type Fault = 'lost' | 'applied-but-unknown' | 'applied-twice' | 'not-sent' | 'late'

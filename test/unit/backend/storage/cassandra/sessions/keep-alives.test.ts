@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals'
-import { keepAliveLeadMs } from '../../../../../../src/backend/sessions/socket-keep-alive.ts'
-import { bucketFor } from '../../../../../../src/backend/storage/cassandra/sessions/active-list.ts'
+import { keepAliveLeadMs } from '#src/backend/sessions/socket-keep-alive.ts'
+import { bucketFor } from '#src/backend/storage/cassandra/sessions/active-list.ts'
 import { createRepository, settingsOf } from './repository-fixture.ts'
 
 const TTL_MS = 300_000

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { OutcomeUnknownError } from '../../../../../../src/backend/storage/errors.ts'
-import type { SessionSettings } from '../../../../../../src/backend/sessions/session.ts'
-import { SimDatabase } from '../../../../../support/simulation/fleet/database/sim-database.ts'
+import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
+import type { SessionSettings } from '#src/backend/sessions/session.ts'
+import { SimDatabase } from '#support/simulation/fleet/database/sim-database.ts'
 import { FaultyTables } from './faulty-tables.ts'
 import { createRepository, settingsOf, START_MS } from './repository-fixture.ts'
 

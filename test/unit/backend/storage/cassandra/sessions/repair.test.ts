@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { bucketFor } from '../../../../../../src/backend/storage/cassandra/sessions/active-list.ts'
+import { bucketFor } from '#src/backend/storage/cassandra/sessions/active-list.ts'
 import { START_MS, createRepository, settingsOf } from './repository-fixture.ts'
 
 const SWEEP = { pageSize: 10, concurrency: 2, pauseMs: 100, passIntervalMs: 1_000 }

@@ -1,12 +1,9 @@
-import type { Deadline } from '../../../../../../src/base/runtime-port.ts'
-import type { StartCommand } from '../../../../../../src/backend/sessions/decide.ts'
-import {
-  DEFAULT_SESSION_SETTINGS,
-  type SessionSettings,
-} from '../../../../../../src/backend/sessions/session.ts'
-import type { RepositoryDeps } from '../../../../../../src/backend/storage/cassandra/sessions/session-repository.ts'
-import { manualRuntime } from '../../../../../support/manual-runtime.ts'
-import { memorySessionStore, MemoryTables } from '../../../../../support/memory-session-store.ts'
+import type { Deadline } from '#src/base/runtime-port.ts'
+import type { StartCommand } from '#src/backend/sessions/decide.ts'
+import { DEFAULT_SESSION_SETTINGS, type SessionSettings } from '#src/backend/sessions/session.ts'
+import type { RepositoryDeps } from '#src/backend/storage/cassandra/sessions/session-repository.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { memorySessionStore, MemoryTables } from '#support/memory-session-store.ts'
 import { FaultyTables } from './faulty-tables.ts'
 
 export const DEADLINE_MS = 5_000

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { scanSessionIds } from '../../../../../../src/backend/storage/cassandra/sessions/session-id-scan.ts'
+import { scanSessionIds } from '#src/backend/storage/cassandra/sessions/session-id-scan.ts'
 
 const TOMBSTONE_LIMIT = 20
 const READ_FAILURE = new cassandra.errors.ResponseError(

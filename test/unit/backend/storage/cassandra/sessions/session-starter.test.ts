@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { createRepository } from './repository-fixture.ts'
-import { EMPTY_SLOT } from '../../../../../../src/backend/storage/cassandra/sessions/table-port.ts'
+import { EMPTY_SLOT } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 
 /** Creates a server whose nearest replica has missed every change to the slots. */
 function serverWithStaleReplica() {

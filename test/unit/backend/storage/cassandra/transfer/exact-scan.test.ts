@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
-import { scanExactly } from '../../../../../../src/backend/storage/cassandra/transfer/exact-scan.ts'
+import { scanExactly } from '#src/backend/storage/cassandra/transfer/exact-scan.ts'
 
 const MAX_TOMBSTONES = 3
 const { readFailure } = cassandra.types.responseErrorCodes

@@ -1,4 +1,4 @@
-import type { Body } from '../../../../../../src/lab/maelstrom/protocol/messages.ts'
+import type { Body } from '#src/lab/maelstrom/protocol/messages.ts'
 import { type Handlers, type Self, smallNode } from './small-node.ts'
 
 export interface SetFaults {

@@ -1,5 +1,5 @@
-import type { NodeHost, NodeProgram } from '../../../../../../src/lab/maelstrom/node/node-port.ts'
-import type { Body } from '../../../../../../src/lab/maelstrom/protocol/messages.ts'
+import type { NodeHost, NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
+import type { Body } from '#src/lab/maelstrom/protocol/messages.ts'
 
 export interface Self {
   readonly host: NodeHost
