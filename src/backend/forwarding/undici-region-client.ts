@@ -1,5 +1,5 @@
-import { Agent, type Dispatcher } from 'undici'
-import { errorMessage, isError, networkErrorMessage } from '../../base/errors.ts'
+import { Agent } from 'undici'
+import { isError, networkErrorMessage } from '../../base/errors.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type { IncomingResponse, OutgoingRequest, RegionClient } from '../regions/ports.ts'
 import { FORBIDDEN_ADDRESS, allowedLookup, type Resolve } from './forbidden-addresses.ts'
@@ -8,7 +8,7 @@ import { FORBIDDEN_ADDRESS, allowedLookup, type Resolve } from './forbidden-addr
  * Each request in flight needs its own connection, and a start on another continent can take a second. When all
  * connections are busy, a request waits until one is free or the deadline expires.
  */
-const CONNECTIONS_PER_SERVER = 1_024
+export const CONNECTIONS_PER_SERVER = 1_024
 /** The maximum number of connection pools. Each server has its own pool. */
 const MAX_SERVERS = 1_024
 const CONNECT_TIMEOUT_MS = 2_000
@@ -42,8 +42,11 @@ export class UndiciRegionClient implements RegionClient {
   }
 
   async send(request: OutgoingRequest): Promise<IncomingResponse> {
+    // undici ignores an abort while it is connecting.
+    const aborted = Promise.withResolvers<never>()
+    request.signal.addEventListener('abort', aborted.reject)
     try {
-      return await this.#dispatchRequest(request)
+      return await Promise.race([this.#request(request), aborted.promise])
     } catch (error) {
       if (request.signal.aborted) throw request.signal.reason
       throw new RegionUnreachableError(
@@ -53,20 +56,32 @@ export class UndiciRegionClient implements RegionClient {
           stateChanged: wasNeverConnected(error) ? 'no' : 'unknown',
         },
       )
+    } finally {
+      request.signal.removeEventListener('abort', aborted.reject)
     }
   }
 
-  #dispatchRequest(request: OutgoingRequest): Promise<IncomingResponse> {
-    const { method, url, headers, body = null, signal } = request
-    signal.throwIfAborted()
-    const pathIndex = url.indexOf('/', url.indexOf('://') + '://'.length)
-    const target = { origin: url.slice(0, pathIndex), path: url.slice(pathIndex) }
-    return new Promise((resolve, reject) => {
-      this.#agent.dispatch(
-        { ...target, method, headers, body },
-        new ResponseHandler(request, resolve, reject),
-      )
+  async #request(request: OutgoingRequest): Promise<IncomingResponse> {
+    const { method, url, headers, body = null, signal, maxResponseBytes } = request
+    const { origin, pathname, search } = new URL(url)
+    const response = await this.#agent.request({
+      origin,
+      path: pathname + search,
+      method,
+      headers,
+      body,
+      signal,
     })
+
+    const chunks: Buffer[] = []
+    let bytes = 0
+    for await (const chunk of response.body) {
+      bytes += chunk.length
+      if (bytes > maxResponseBytes) throw new Error(`the response is larger than ${maxResponseBytes} bytes`)
+      chunks.push(chunk)
+    }
+    const text = Buffer.concat(chunks).toString('utf8')
+    return { status: response.statusCode, headers: toSingleValueHeaders(response.headers), body: text }
   }
 
   async close(): Promise<void> {
@@ -74,79 +89,7 @@ export class UndiciRegionClient implements RegionClient {
   }
 }
 
-/**
- * Collects one response from undici and enforces the size limit. An abort rejects the promise immediately, even if the
- * request is still waiting for a connection.
- */
-class ResponseHandler implements Dispatcher.DispatchHandler {
-  readonly #signal: AbortSignal
-  readonly #maxBytes: number
-  readonly #resolve: (response: IncomingResponse) => void
-  readonly #reject: (reason: unknown) => void
-  readonly #chunks: Buffer[] = []
-  #controller: Dispatcher.DispatchController | undefined
-  #length = 0
-  #status = 0
-  #headers: Record<string, string> = {}
-
-  constructor(
-    { maxResponseBytes, signal }: OutgoingRequest,
-    resolve: (response: IncomingResponse) => void,
-    reject: (reason: unknown) => void,
-  ) {
-    this.#maxBytes = maxResponseBytes
-    this.#resolve = resolve
-    this.#reject = reject
-    this.#signal = signal
-    signal.addEventListener('abort', this.#abort)
-  }
-
-  /** Aborting closes the connection, so a late response cannot be mistaken for the response to the next request. */
-  readonly #abort = (): void => {
-    const { reason } = this.#signal
-    this.#controller?.abort(asError(reason))
-    this.#reject(reason)
-  }
-
-  onRequestStart(controller: Dispatcher.DispatchController): void {
-    this.#controller = controller
-    // The request was aborted while it was waiting for a connection.
-    if (this.#signal.aborted) controller.abort(asError(this.#signal.reason))
-  }
-
-  onResponseStart(
-    _controller: Dispatcher.DispatchController,
-    status: number,
-    headers: ResponseHeaders,
-  ): void {
-    this.#status = status
-    this.#headers = toSingleValueHeaders(headers)
-  }
-
-  onResponseData(controller: Dispatcher.DispatchController, chunk: Buffer): void {
-    this.#length += chunk.byteLength
-    if (this.#length > this.#maxBytes)
-      controller.abort(new Error(`the response is larger than ${this.#maxBytes} bytes`))
-    else this.#chunks.push(chunk)
-  }
-
-  onResponseEnd(): void {
-    this.#signal.removeEventListener('abort', this.#abort)
-    const body = Buffer.concat(this.#chunks).toString('utf8')
-    this.#resolve({ status: this.#status, headers: this.#headers, body })
-  }
-
-  onResponseError(_controller: Dispatcher.DispatchController, error: Error): void {
-    this.#signal.removeEventListener('abort', this.#abort)
-    this.#reject(error)
-  }
-}
-
 type ResponseHeaders = Readonly<Record<string, string | string[] | undefined>>
-
-function asError(reason: unknown): Error {
-  return isError(reason) ? reason : new Error(errorMessage(reason))
-}
 
 /** Keeps only the first value of a repeated header. */
 function toSingleValueHeaders(headers: ResponseHeaders): Record<string, string> {

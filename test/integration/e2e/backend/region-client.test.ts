@@ -1,7 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
+import { once } from 'node:events'
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { UndiciRegionClient } from '#src/backend/forwarding/undici-region-client.ts'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { CONNECTIONS_PER_SERVER, UndiciRegionClient } from '#src/backend/forwarding/undici-region-client.ts'
 import { eventually } from '#support/eventually.ts'
 
 let server: Server
@@ -24,12 +26,12 @@ afterAll(() => void server.close())
 let client: UndiciRegionClient
 afterEach(() => client.close())
 
-const get = (host: string, path = '/') =>
+const get = (host: string, path = '/', { signal } = new AbortController()) =>
   client.send({
     method: 'GET',
     url: `http://${host}:${port}${path}`,
     headers: {},
-    signal: new AbortController().signal,
+    signal,
     maxResponseBytes: 100,
   })
 
@@ -62,11 +64,44 @@ describe('requests to other servers', () => {
     await expect(pending).rejects.toMatchObject({ stateChanged: 'unknown' })
   })
 
-  it('do not wait for each other in a burst', async () => {
+  it('can be aborted while they wait for a connection', async () => {
+    client = new UndiciRegionClient(() => new Promise(() => {}))
+    const controller = new AbortController()
+    const outcome = get('eu.example', '/', controller).catch((error: unknown) => error)
+    controller.abort('too late')
+    expect(await Promise.race([outcome, nextTurn('still waiting')])).toBe('too late')
+  })
+
+  it('close the connection as soon as the response is too large', async () => {
     client = new UndiciRegionClient()
-    const pending = Array.from({ length: 150 }, () => get('127.0.0.1', '/pieces'))
-    await eventually('every request is there', async () => open.length === pending.length)
+    const pending = get('127.0.0.1', '/pieces')
+    const response = await eventually('the request is there', async () => open.pop())
+    const closed = once(response, 'close')
+    response.write('x'.repeat(101))
+    await expect(pending).rejects.toThrow('the response is larger than 100 bytes')
+    await closed
+  })
+
+  it('cost no connection if they are aborted while every connection is busy', async () => {
+    client = new UndiciRegionClient()
+    const busy: Promise<unknown>[] = []
+    // All at once, the connections would overflow the server's backlog.
+    while (busy.length < CONNECTIONS_PER_SERVER) {
+      busy.push(...Array.from({ length: 128 }, () => get('127.0.0.1', '/pieces')))
+      await eventually('every request is there', async () => open.length === busy.length)
+    }
+    const controller = new AbortController()
+    const aborted = get('127.0.0.1', '/pieces', controller).catch((error: unknown) => error)
+    busy.push(get('127.0.0.1', '/pieces'))
+    controller.abort('too late')
+    expect(await aborted).toBe('too late')
+
+    const freed = open.pop()
+    freed?.end()
+    await eventually('the next request is there', async () => open.length === CONNECTIONS_PER_SERVER)
+    const isReused = open.at(-1)?.req.socket === freed?.req.socket
     for (const response of open.splice(0)) response.end()
-    expect(await Promise.all(pending)).toMatchObject(pending.map(() => ({ status: 200 })))
+    await Promise.all(busy)
+    expect(isReused).toBe(true)
   })
 })

@@ -72,7 +72,7 @@ const FASTEST_CLOCK = 1.0002
 const PORT = 8080
 const MESH_PORT = 7946
 /**
- * The maximum duration of an event loop turn under load. Start requests that arrive during the same turn share a batch.
+ * The maximum duration of an event loop turn under load.
  */
 const LONGEST_TURN_MS = 60
 

@@ -65,7 +65,7 @@ export interface TablePort {
 }
 
 /**
- * A `nearest` read needs no other site, so use it only if a conditional write verifies the result.
+ * A `nearest` read uses one replica and may be stale, so use it only if a conditional write verifies the result.
  *
  * A `plain` read may be stale.
  *
