@@ -32,7 +32,7 @@ export class MoveGate {
     const { userId } = caller
     if (!this.#attempts.tryCharge(userId, 1)) {
       // Thousands of immediate responses would delay reading the other players' moves, and in the backlog, they could fill it.
-      await waitForShedder('low')
+      await waitForShedder('low').catch(() => {})
       throw new RequestRejectedError('rate_limited', TOO_MANY_MOVES)
     }
 

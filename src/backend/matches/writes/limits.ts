@@ -1,6 +1,7 @@
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { MatchRejectedError } from '../errors.ts'
+import { TIMER_GRACE_MS } from './catch-up.ts'
 
 /**
  * The longest time for which an operation keeps the next one waiting. A lost statement would otherwise block its row long
@@ -8,6 +9,8 @@ import { MatchRejectedError } from '../errors.ts'
  */
 export const MAX_LOCK_MS = 2_000
 const BACKOFF_STEP_MS = 20
+/** A longer wait could let another server's timer overtake a move that was in time. */
+const MAX_BACKOFF_MS = TIMER_GRACE_MS / 2
 /** The clients send one change at a time, so they never reach this limit. */
 export const MAX_QUEUED_PER_PLAYER = 5
 /** Operators, game servers and background work share this limit. */
@@ -33,5 +36,6 @@ export function tooManyQueued(): MatchRejectedError {
 
 /** The first retry is immediate. */
 export async function backOff(runtime: Runtime, conflicts: number): Promise<void> {
-  if (conflicts > 1) await runtime.sleep(between(runtime.random('matches'), 0, conflicts * BACKOFF_STEP_MS))
+  const maxMs = Math.min(conflicts * BACKOFF_STEP_MS, MAX_BACKOFF_MS)
+  if (conflicts > 1) await runtime.sleep(between(runtime.random('matches'), 0, maxMs))
 }

@@ -11,9 +11,9 @@ import { testQueues } from '#support/memory-matches.ts'
 import { serveInMemory } from '#support/simulation/world/sim-http.ts'
 
 const GAMES = 50
-const MOVES_PER_GUEST = 12
+const MOVES_PER_GUEST = 24
 const SOCKETS_PER_GUEST = 3
-/** Code takes no virtual time, so each event loop turn takes this long. A flood then makes a backlog of two seconds. */
+/** Code takes no virtual time, so each event loop turn takes this long. A flood then takes over four seconds to drain. */
 const TURN_MS = 30
 const THINKING_MS = 300
 /** The benchmark allows 2 seconds for six moves. */
@@ -128,7 +128,8 @@ describe.each(TRANSPORTS)('during a flood over %s', (transport) => {
     await flood(transport)
     expect(await finish(server, victim.move(transport))).toBe(200)
     expect(victim.state()).toMatchObject({ turn: 'attacked-b', leftMs: { 'attacked-a': 1 } })
-    expect(backlog()).toBeGreaterThan(GAMES * MOVES_PER_GUEST)
+    // Only each guest's first move goes ahead of the backlog, which starts as many in that time.
+    expect(backlog()).toBeGreaterThan(2 * GAMES * (MOVES_PER_GUEST - 3))
   })
 
   it.each(['after their move', 'before their move', 'before two moves at once'] as const)(

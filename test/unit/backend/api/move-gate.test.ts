@@ -55,3 +55,15 @@ it("a player's further moves and rejections wait for the backlog before their ti
     { code: 'rate_limited', doneAtMs: BACKLOG_MS },
   ])
 })
+
+it('a move beyond the rate is reported as such even if its rejection is shed', async () => {
+  const gate = new MoveGate(manualRuntime().runtime)
+  const caller = { kind: 'player', userId: 'mallory' } as Caller
+  const admit = async (priority: Priority) => {
+    if (priority === 'low') throw new Error('overloaded')
+  }
+  const move = () => gate.run(caller, admit, async () => {})
+  for (let count = 0; count < 5; count++) await move()
+
+  await expect(move()).rejects.toMatchObject({ code: 'rate_limited' })
+})
