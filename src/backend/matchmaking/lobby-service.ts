@@ -1,5 +1,6 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
+import { MAX_WAIT_FOR_OTHERS_MS } from '../matches/async/async-match.ts'
 import { isSuspect, recordFailedStart } from '../matches/async/public-seats.ts'
 import { MatchRejectedError, RulesRejectedError, RulesThrottledError } from '../matches/errors.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
@@ -310,7 +311,7 @@ export class LobbyService {
   }
 }
 
-/** Returns the players whom the rules name, or else the suspects. A newcomer who is a suspect costs nobody else a seat. */
+/** Returns the players whom the rules name, or else the suspects. Two suspects take turns, because either can be honest. */
 function rejectedUserIds(lobby: Match, newcomer: Member, error: MatchRejectedError): string[] {
   const members = currentMembers(lobby)
   const named =
@@ -318,6 +319,10 @@ function rejectedUserIds(lobby: Match, newcomer: Member, error: MatchRejectedErr
   if (named.length > 0) return named
 
   const suspects = members.filter((member) => isSuspect(member, newcomer.joinedAtMs))
-  if (members.length === 1 || suspects.includes(newcomer)) return [newcomer.userId]
-  return suspects.map(({ userId }) => userId)
+  if (members.length > 1 && !suspects.includes(newcomer)) return suspects.map(({ userId }) => userId)
+
+  const overdue = suspects.filter(
+    ({ joinedAtMs }) => newcomer.joinedAtMs - joinedAtMs >= MAX_WAIT_FOR_OTHERS_MS,
+  )
+  return overdue.length > 0 ? overdue.map(({ userId }) => userId) : [newcomer.userId]
 }

@@ -102,7 +102,7 @@ function isExcused(match: Match, { userId, joinedAtMs, hasMissedTurn }: Member, 
   const visits = match.members.filter((one) => one.userId === userId && !one.departure?.isRemoved)
   if (match.status === 'lobby' && visits.length === 1) return true
 
-  const hasTurn = match.turn?.length ? match.turn.includes(userId) : isLastToMove(match, userId)
+  const hasTurn = match.turn?.includes(userId)
   // If time in the lobby counted, a player could wait there, and walk out on each stranger who arrives.
   return !hasTurn && !hasMissedTurn && nowMs - (startTimeMs(match) ?? joinedAtMs) >= MAX_WAIT_FOR_OTHERS_MS
 }

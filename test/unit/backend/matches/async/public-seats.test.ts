@@ -328,7 +328,6 @@ describe('giving up such a seat', () => {
         await leave('ann')
       },
     ],
-    ['leaving an opponent who has moved, if the rules report no turns', NO_TURNS, leaveHoursAfterBobMoved],
     ['leaving after a timer has passed the turn on', PASSING, leaveHoursAfterBobMoved],
     [
       'leaving a new match after an hour in its lobby',
@@ -451,6 +450,11 @@ describe('giving up such a seat', () => {
   })
 
   const HONEST: Scenario[] = [
+    [
+      'leaves an opponent who stalls after a move, if the rules report no turns',
+      NO_TURNS,
+      leaveHoursAfterBobMoved,
+    ],
     ['leaves a lobby in which nobody else waits', {}, async ({ game }) => (await game('ann')).leave('ann')],
     [
       'leaves a lobby that another has joined',
@@ -737,6 +741,17 @@ describe('a ticket that makes the start fail', () => {
     }
 
     expect(seated(match)).toEqual(['cid', 'dan', 'fay'])
+  })
+
+  it('[LOBBY-945] keeps the player whom it replaced out of the pool for at most an hour', async () => {
+    const { playAlone, skip } = await asyncCluster()
+    await playAlone('ann')
+    await playAlone('eve', { dataJson: '"poison"' })
+    await skip(HOUR_MS)
+
+    expect(seated((await playAlone('ann')).match)).toEqual(['ann'])
+    expect(await playAlone('eve', { dataJson: '"poison"' })).toMatchObject({ status: 'rejected' })
+    expect(seated((await playAlone('bob')).match)).toEqual(['ann', 'bob'])
   })
 
   it('[LOBBY-945] ties up no seats of other players', async () => {
