@@ -60,15 +60,14 @@ export type AppDeps = MiddlewareDeps &
   }
 
 export function createApp(deps: AppDeps): Express {
-  const { runtime, log, events, tracer, access, loadShedder, requestTimeoutMs, acceptWebSocket } = deps
+  const { runtime, log, access, loadShedder, requestTimeoutMs, acceptWebSocket } = deps
   const { starts, sessions, players, scoreWriters, queues, tickets, matches, lobbies, viewer, feeds } = deps
   const { gameRegions, routingHints, regions, regionNames, servers, consoleFeeds, demo, gameDir } = deps
   const { guestTokens, rateLimiter, moves, tokenKey } = deps
-  const perRequest = { runtime, log, events, tracer, requestTimeoutMs }
   const middleware = createMiddleware(deps)
   const app = createExpressApp().enable(RESPOND_TO_OPTIONS).set('trust proxy', deps.trustedProxies)
 
-  app.use(requestContext(perRequest), requestLog(perRequest), defaultHeaders())
+  app.use(requestContext(deps), requestLog(deps), defaultHeaders())
   app.use(checkRequest(MAX_URL_LENGTH), checkHost(allowedHosts(deps.allowedHosts)))
   app.use('/game', gameCors)
 

@@ -127,12 +127,7 @@ export class TokenCache {
   }
 
   start(): void {
-    this.#loop = every(
-      this.#deps.runtime,
-      this.#stop.signal,
-      () => this.#poll(),
-      () => POLL_INTERVAL_MS,
-    )
+    this.#loop = every(this.#deps.runtime, this.#stop.signal, () => this.#poll(), POLL_INTERVAL_MS)
   }
 
   async stop(): Promise<void> {

@@ -47,12 +47,6 @@ function simulatedServer() {
       steps.push('finished')
       res.status(201).json({ body: req.body, query: req.query })
     })
-    .get('/stream', async (_req, res) => {
-      res.write('one')
-      await runtime.sleep(WORK_MS)
-      res.write('two')
-      res.end()
-    })
     .get('/socket', (req, res) => acceptSimSocket(req, res, acceptSocket))
   // When the last layer of a router calls `next`, Express continues with setImmediate.
   const passThrough = createRouter().use((_req, _res, next) => next())
@@ -113,18 +107,15 @@ describe('an Express app in the simulation', () => {
     expect(steps).toEqual(['queued', 'started', 'finished'])
   })
 
-  it('[SIM-14] streams chunks when they are written, and accepts WebSockets', async () => {
+  it('[SIM-14] accepts WebSockets', async () => {
     const { http, run } = simulatedServer()
     const events: unknown[] = []
     const get = (target: string) =>
       void http
-        .handle({ method: 'GET', target, headers: {}, onChunk: (chunk) => events.push(chunk) })
+        .handle({ method: 'GET', target, headers: {} })
         .then(({ status, accept }) => events.push(accept ? [status, accept] : status))
-    await run(WORK_MS - 1, () => get('/stream'))
-    expect(events).toEqual(['one'])
-    await run(WORK_MS)
     await run(WORK_MS, () => get('/socket'))
-    expect(events).toEqual(['one', 'two', 200, [101, acceptSocket]])
+    expect(events).toEqual([[101, acceptSocket]])
   })
 
   it.each([

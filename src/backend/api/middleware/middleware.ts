@@ -117,19 +117,15 @@ export const requireWebSocket: RequestHandler = (req, _res, next) => {
   next()
 }
 
-/** Adds the fields that help a client recover from a rejected session start. */
-const sessionProblemDetails: ExtendProblem = (error) => {
-  if (error instanceof ActiveSessionExistsError)
-    return { session_id: error.session.sessionId, region: error.session.region }
-  if (error instanceof RegionNotFoundError)
-    return { known_regions: error.knownRegions.slice(0, MAX_LISTED_REGIONS) }
-  return undefined
-}
-
-/** Adds the fields that help a client recover from any error. */
+/** Adds the fields that help a client recover from an error. */
 export function problemDetails(viewer: MatchViewer): ExtendProblem {
   return (error) => {
-    if (!(error instanceof MatchRejectedError)) return sessionProblemDetails(error)
+    if (error instanceof ActiveSessionExistsError)
+      return { session_id: error.session.sessionId, region: error.session.region }
+    if (error instanceof RegionNotFoundError)
+      return { known_regions: error.knownRegions.slice(0, MAX_LISTED_REGIONS) }
+    if (!(error instanceof MatchRejectedError)) return undefined
+
     const { match, userId } = error.current
     const ticket = error instanceof TicketRejectedError ? error.ticket : undefined
     return {

@@ -81,7 +81,7 @@ export function rawBody(options: {
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 
 /** `parse` reports invalid JSON by throwing or by returning undefined. */
-function parseJsonBytes(bytes: Uint8Array, parse: (json: string) => unknown = JSON.parse): unknown {
+function parseJsonBytes(bytes: Uint8Array, parse: (json: string) => unknown): unknown {
   let value: unknown
   try {
     value = parse(utf8.decode(bytes))

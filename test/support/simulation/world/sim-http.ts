@@ -20,8 +20,6 @@ export interface SimRequest {
   readonly isUpgrade?: boolean
   /** Registers a callback for when the client disconnects. */
   onDisconnect?(disconnect: () => void): void
-  /** Receives the chunks of a streamed response. The `body` of a streamed response is empty. */
-  onChunk?(chunk: string): void
 }
 
 export interface SimResponse {
@@ -62,10 +60,6 @@ export function serveInMemory(app: RequestListener): SimHttpServer {
           close()
         }
         Object.assign(res, {
-          write(chunk: string) {
-            state.headersSent = true
-            request.onChunk?.(chunk)
-          },
           end: (body: string | Buffer = '') => finish({ body: String(body) }),
           destroy: close,
         })
