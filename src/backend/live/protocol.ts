@@ -121,7 +121,8 @@ export function parseClientMessage(text: string): ClientMessage | UnusableMessag
     return data ?? { type: 'malformed', reason: `update_id ${error.issues[0]?.message}` }
   }
 
-  const { data, error } = clientMessage.safeParse(parseBigIntJson(text))
+  // A token message has no numbers, and its unknown fields are ignored.
+  const { data, error } = clientMessage.safeParse(json['type'] === 'token' ? json : parseBigIntJson(text))
   if (data) return data
 
   const isScore = json['type'] === 'score'
