@@ -416,6 +416,7 @@ const SUBJECTS: readonly Subject[] = [
 
 const COSTS = [
   ['Any request, handshake or message', '1, plus 1 per KiB'],
+  ["The same, for a guest's address", `1 more per ${rates.JSON_VALUES_PER_UNIT} JSON keys and values`],
   ['A request under `/game/matches`, except a move', '1, plus 1 per 4 KiB'],
   ['`GET /game/players/{player_id}/matches`', `${LIST_COST} more`],
   ['`GET /game/matches/{match_id}/log`', `${LOG_PAGE_COST} more`],

@@ -35,6 +35,10 @@ export type StoredKind = keyof typeof STORED
  */
 export const RESERVE = { burstUnits: 30, msPerUnit: 500 }
 
+/** The exact parsers take time for each value, and run before the load shedder. The largest move still fits in a reserve. */
+export const JSON_VALUES_PER_UNIT = 64
+const VALUE_START = /[,:[{]/g
+
 const WARNING_INTERVAL_MS = 60_000
 
 const RATE_LIMIT_EXCEEDED = `rate limit exceeded: each player is limited to ${UNITS_PER_SECOND} requests or messages per second; expensive requests count extra`
@@ -93,15 +97,24 @@ export class RateLimiter {
     throw rateLimited('too many new guests from this address; try again later', NEW_GUESTS)
   }
 
-  /** Counts a request or a message, or throws `rate_limited`. A socket without a token passes its session's player. */
-  charge(caller: Caller, units: number, userId = caller.kind === 'player' ? caller.userId : undefined): void {
-    if (userId === undefined || units === 0) return
+  /**
+   * Counts a request or a message, or throws `rate_limited`. A socket without a token passes its session's player. Guests
+   * also pay for the values in `json`, because one person can have enough of them to stall the server.
+   */
+  charge(
+    caller: Caller,
+    units: number,
+    { playerId, json = '' }: { playerId?: string | undefined; json?: string } = {},
+  ): void {
+    const userId = playerId ?? (caller.kind === 'player' ? caller.userId : undefined)
+    if (userId === undefined) return
     // The player's own budget comes first, so that one guest cannot drain that of the address.
     if (!this.#players.tryCharge(userId, units)) throw rateLimited(RATE_LIMIT_EXCEEDED, PLAYER_REQUESTS)
 
     if (!isGuest(caller)) return
-    if (this.#socketsByGuest.has(userId) && this.#reserves.tryCharge(userId, units)) return
-    if (this.#requests.tryCharge(caller.guestNetwork, units)) return
+    const total = units + Math.floor((json.match(VALUE_START)?.length ?? 0) / JSON_VALUES_PER_UNIT)
+    if (this.#socketsByGuest.has(userId) && this.#reserves.tryCharge(userId, total)) return
+    if (this.#requests.tryCharge(caller.guestNetwork, total)) return
 
     this.#warn('requests', caller.guestNetwork)
     throw rateLimited(TOO_MANY_GUEST_REQUESTS, REQUESTS)

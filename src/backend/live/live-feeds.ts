@@ -149,7 +149,8 @@ export class LiveFeeds {
     if (isAllowed && !foundSession)
       return this.#acceptAndClose(address, CLOSE.sessionNotFound, 'session not found')
     // The middleware cannot rate limit a request that has no token, so count the request against the session's player.
-    if (foundSession && caller.kind === 'anonymous') rateLimiter.charge(caller, 1, foundSession.userId)
+    if (foundSession && caller.kind === 'anonymous')
+      rateLimiter.charge(caller, 1, { playerId: foundSession.userId })
     return (socket) => {
       const nowMs = this.#deps.runtime.monotonicNowMs()
       if (this.#feeds.size === 0) this.players.pollAt(nowMs + SECOND_POLL_MS)
@@ -251,7 +252,7 @@ export class LiveFeeds {
   }
 
   #handleMessage(feed: Feed, text: string): void | Promise<void> {
-    if (!feed.isOpen || !this.#tryCharge(feed, 1 + parsingCost(text.length))) return
+    if (!feed.isOpen || !this.#tryCharge(feed, 1 + parsingCost(text.length), text)) return
     const message = parseClientMessage(text)
     switch (message.type) {
       case 'malformed':
@@ -294,9 +295,9 @@ export class LiveFeeds {
   }
 
   /** Counts `units` against the player's rate limits. If a limit is exceeded, closes the feed and returns false. */
-  #tryCharge(feed: Feed, units: number): boolean {
+  #tryCharge(feed: Feed, units: number, json = ''): boolean {
     try {
-      this.#deps.rateLimiter.charge(feed.caller, units, feed.playerId)
+      this.#deps.rateLimiter.charge(feed.caller, units, { playerId: feed.playerId, json })
     } catch (error) {
       if (!(error instanceof RequestRejectedError)) throw error
       feed.close(CLOSE.tooManyMessages, error.message)

@@ -65,7 +65,8 @@ export function createMiddleware({ access, rateLimiter, loadShedder }: Middlewar
   const charge = (caller: Caller, units: number) => rateLimiter.charge(caller, units)
   const bodyOptions = {
     maxBytes: MAX_BODY_BYTES,
-    onRead: (res: Response, bytes: number) => charge(res.locals.caller, parsingCost(bytes)),
+    onRead: (res: Response, body: Buffer) =>
+      rateLimiter.charge(res.locals.caller, parsingCost(body.length), { json: body.toString() }),
   }
   const auth = createAuth(access, (caller) => charge(caller, 1))
   return {
@@ -82,7 +83,7 @@ export function createMiddleware({ access, rateLimiter, loadShedder }: Middlewar
     jsonBytes: jsonBytes(bodyOptions),
     matchBytes: jsonBytes({
       maxBytes: MAX_MATCH_BODY_BYTES,
-      onRead: (res, bytes) => charge(res.locals.caller, matchBodyCost(bytes)),
+      onRead: (res, body) => charge(res.locals.caller, matchBodyCost(body.length)),
     }),
     shedLoad: loadShedder.middleware,
     charge,

@@ -10,7 +10,7 @@ export const MAX_BODY_DEPTH = 32
 export interface BodyOptions {
   readonly maxBytes: number
   /** Runs before the body is parsed. The callback can throw to reject the request. */
-  readonly onRead?: (res: Response, bytes: number) => void
+  readonly onRead?: (res: Response, body: Buffer) => void
 }
 
 /** Wraps `express.json`, and requires the body to be a JSON object in valid UTF-8. */
@@ -19,7 +19,7 @@ export function jsonBody(options: BodyOptions): RequestHandler {
     ...parserOptions(options),
     strict: false,
     verify(_req, res, bytes) {
-      options.onRead?.(res as Response, bytes.length)
+      options.onRead?.(res as Response, bytes)
       // The parser would turn an empty body into `{}`.
       if (bytes.length === 0) throw notAnObject()
       if (!isUtf8(bytes)) throw invalidJson()
@@ -56,7 +56,7 @@ export function jsonBytes(options: BodyOptions): RequestHandler {
     checkJsonHeaders(req)
     await read(parser, req, res, options)
     req.body ??= Buffer.alloc(0)
-    options.onRead?.(res, req.body.length)
+    options.onRead?.(res, req.body)
     next()
   }
 }

@@ -72,6 +72,17 @@ it('[ACC-666] counts messages and new sockets against the address', async () => 
   expect((await connectFrom('school')).closed).toEqual(LIMITED)
 })
 
+it('[ACC-666] charges the address more for a message that is full of small values', async () => {
+  const { connectFrom, rateLimiter } = await guestFeeds()
+  const client = await connectFrom('school')
+  chargeNetwork(rateLimiter, 'school', 9_950)
+
+  client.say({ type: 'token', token: USER, padding: 'x'.repeat(8_000) })
+  expect(client.closed).toBeUndefined()
+  client.say({ type: 'token', token: USER, padding: Array.from({ length: 4_000 }, () => 0) })
+  expect(client.closed).toEqual(LIMITED)
+})
+
 const address = '203.0.113.1'
 const REJECTED = { code: 'rate_limited' }
 

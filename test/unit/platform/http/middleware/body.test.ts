@@ -130,7 +130,7 @@ describe('exactJsonBody', () => {
 })
 
 it('onRead can reject a body before it is parsed', async () => {
-  const onRead = (_res: unknown, bytes: number) => {
+  const onRead = (_res: unknown, { length: bytes }: Buffer) => {
     throw new RequestRejectedError(bytes === 3 ? 'rate_limited' : 'internal', 'too expensive')
   }
   for (const parser of [jsonBody({ maxBytes, onRead }), exactJsonBody(JSON.parse, { maxBytes, onRead })])
