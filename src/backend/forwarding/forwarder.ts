@@ -6,6 +6,7 @@ import {
   DEADLINE_HEADER,
   EARLIER_ATTEMPTS_HEADER,
   FORWARDED_HEADER,
+  getHeader,
   IDEMPOTENCY_KEY_HEADER,
   JSON_TYPE,
   PROBLEM_TYPE,
@@ -180,13 +181,13 @@ function failure(
 }
 
 function hasContentType({ headers }: IncomingResponse, type: string): boolean {
-  const actual = headers['content-type']
+  const actual = getHeader(headers, 'content-type')
   return actual === type || actual?.split(';')[0]?.trim().toLowerCase() === type
 }
 
 const RETRY_AFTER = /^\d{1,6}$/
 
 function readRetryAfter({ headers }: IncomingResponse): { retryAfter?: string } {
-  const retryAfter = headers['retry-after']
+  const retryAfter = getHeader(headers, 'retry-after')
   return retryAfter !== undefined && RETRY_AFTER.test(retryAfter) ? { retryAfter } : {}
 }

@@ -81,24 +81,12 @@ export class UndiciRegionClient implements RegionClient {
       chunks.push(chunk)
     }
     const text = Buffer.concat(chunks).toString('utf8')
-    return { status: response.statusCode, headers: toSingleValueHeaders(response.headers), body: text }
+    return { status: response.statusCode, headers: response.headers, body: text }
   }
 
   async close(): Promise<void> {
     await this.#agent.destroy()
   }
-}
-
-type ResponseHeaders = Readonly<Record<string, string | string[] | undefined>>
-
-/** Keeps only the first value of a repeated header. */
-function toSingleValueHeaders(headers: ResponseHeaders): Record<string, string> {
-  const singleValueHeaders: Record<string, string> = {}
-  for (const [name, value] of Object.entries(headers)) {
-    const firstValue = Array.isArray(value) ? value[0] : value
-    if (firstValue !== undefined) singleValueHeaders[name] = firstValue
-  }
-  return singleValueHeaders
 }
 
 /** These error codes guarantee that no part of the request was sent. */

@@ -6,7 +6,7 @@ import type { MatchReadLevel, Players } from './ports.ts'
 import { isCurrentMember, isNonmember } from './roster.ts'
 import { needsCatchUp } from './writes/catch-up.ts'
 import { CATCH_UP, type MatchChange } from './writes/queued-request.ts'
-import { RowLocks, ticketLock } from './writes/row-locks.ts'
+import { RowLocks } from './writes/row-locks.ts'
 
 const TICK_MS = 500
 
@@ -100,7 +100,7 @@ export class LocalMatches {
     const isListed = (row: Match | undefined) => row && !isNonmember(row, userId)
     if (isListed(this.#matches.get(matchId)?.row)) return true
 
-    return this.#screenLocks.take(ticketLock(userId), deadline, async () => {
+    return this.#screenLocks.take({ row: userId, userId }, deadline, async () => {
       if (isListed(await this.open(matchId).read('local', deadline))) return true
       // A local read can miss a new member, but a ticket names its match before the player is seated.
       return this.#deps.players.hasTicketFor(userId, matchId, deadline)

@@ -28,8 +28,9 @@ export class MatchRows {
     this.#locks = new RowLocks(deps.runtime)
   }
 
-  withLock<T>(lock: RowLock, deadline: Deadline, operation: () => Promise<T>): Promise<T> {
-    return this.#locks.take(lock, deadline, operation)
+  /** Runs `work` with serial reads. It takes the row's lock, because they contend with writes. */
+  readLatest<T>(lock: RowLock, deadline: Deadline, work: (attempt: Attempt) => Promise<T>): Promise<T> {
+    return this.#locks.take(lock, deadline, () => this.read('serial', deadline, work))
   }
 
   /**
@@ -46,7 +47,7 @@ export class MatchRows {
       if (!attempt.hasWritten && !isConfirmed) throw new ConflictError()
       return result
     }
-    return this.withLock(lock, deadline, () => this.read('local', deadline, confirmedWork))
+    return this.#locks.take(lock, deadline, () => this.read('local', deadline, confirmedWork))
   }
 
   /**

@@ -171,7 +171,7 @@ export class LobbyService {
       if (started && isStartedHere) gameServers.allocate(started)
       return checkReader(started, matchId, actor)
     }
-    return rows.withLock(matchLock(matchId, userId), deadline, () => rows.read('serial', deadline, start))
+    return rows.readLatest(matchLock(matchId, userId), deadline, start)
   }
 
   /** Returns the lobby's queue, or undefined if the start has already happened. Throws if the actor cannot start it. */

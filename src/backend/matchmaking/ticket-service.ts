@@ -245,24 +245,24 @@ export class TicketService {
       await Promise.all(listedMatchIds(current.ticket).map(leave))
       await attempt.deleteTicket(userId, current.ticket.version)
     }
-    return rows.withLock(systemTicketLock(userId), deadline, () => rows.read('serial', deadline, erase))
+    return rows.readLatest(systemTicketLock(userId), deadline, erase)
   }
 
   /** Returns the player's open matches, and the last ones that have ended. */
   async listMatches(userId: string, { deadline }: RequestContext, isFromBackend = false): Promise<Match[]> {
     const { rows, ticketRows } = this.#deps
-    const ticket = await rows.withLock(ticketLock(userId, isFromBackend), deadline, () =>
-      rows.read('serial', deadline, (attempt) => ticketRows.readRow(attempt, userId)),
+    const ticket = await rows.readLatest(ticketLock(userId, isFromBackend), deadline, (attempt) =>
+      ticketRows.readRow(attempt, userId),
     )
     if (!ticket) return []
 
     return readList(this.#deps, ticket, deadline)
   }
 
-  /** Reads the current ticket for a request. It takes the lock, because serial reads contend with writes. */
+  /** Reads the current ticket for a request. */
   find(userId: string, deadline: Deadline, isFromBackend = false): Promise<TicketState | undefined> {
-    return this.#deps.rows.withLock(ticketLock(userId, isFromBackend), deadline, () =>
-      this.read(userId, 'serial', deadline),
+    return this.#deps.rows.readLatest(ticketLock(userId, isFromBackend), deadline, (attempt) =>
+      this.#deps.ticketRows.read(attempt, userId),
     )
   }
 

@@ -87,7 +87,7 @@ export interface OutgoingRequest {
 export interface IncomingResponse {
   readonly status: number
   /** Header names are lowercase. */
-  readonly headers: Readonly<Record<string, string>>
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>
   readonly body: string
 }
 

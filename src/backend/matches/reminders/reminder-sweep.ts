@@ -47,16 +47,14 @@ export interface ReminderSweepDeps {
 
 /** Follows a topic's reminders. The stored cursor passes a reminder only after its check has succeeded, so no crash can lose one. */
 export class ReminderSweep {
+  readonly topic: Topic
   readonly #deps: ReminderSweepDeps
   /** The time up to which each of this server's shards has been checked. */
   readonly #checkedUntilMs = new Map<string, number>()
 
   constructor(deps: ReminderSweepDeps) {
+    this.topic = deps.topic
     this.#deps = deps
-  }
-
-  get topic(): Topic {
-    return this.#deps.topic
   }
 
   start(): void {

@@ -20,13 +20,6 @@ export function failoverPauses(
   peers: Pick<PeerMonitor, 'failures'>,
   outages: readonly Outage[],
 ): ServerInterval[] {
-  // This runs several times for every move, so the usual case avoids building the intervals.
-  const hasFailed = (server: string | undefined) => server !== undefined && peers.failures(server).length > 0
-  if (
-    !match.members.some((member) => hasFailed(member.server) || hasFailed(member.previousConnection?.server))
-  )
-    return []
-
   return currentMembers(match)
     .flatMap(connectionsOf)
     .flatMap((connection) =>
