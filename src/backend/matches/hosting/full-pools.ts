@@ -1,5 +1,5 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
-import { between } from '../../../base/rng.ts'
+import { backoffMs } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import type { Match } from '../match.ts'
 import { MAX_ROUND_BACKOFF_MS } from './epochs.ts'
@@ -15,9 +15,7 @@ const MAX_POOLS = 10_000
  */
 export class FullPools {
   readonly #runtime: Runtime
-  readonly #pools = new BoundedMap<string, { readonly untilMs: number; readonly backoffMs: number }>(
-    MAX_POOLS,
-  )
+  readonly #pools = new BoundedMap<string, { readonly untilMs: number; readonly failures: number }>(MAX_POOLS)
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime
@@ -31,10 +29,9 @@ export class FullPools {
   add({ queue, pool }: Match, retryAfterMs: number): void {
     if (this.has(queue, pool)) return
     const key = `${queue} ${pool}`
-    const previous = this.#pools.get(key)
-    const backoffMs = previous ? Math.min(MAX_BACKOFF_MS, 2 * previous.backoffMs) : FIRST_BACKOFF_MS
-    const delayMs = retryAfterMs + between(this.#runtime.random('allocation'), backoffMs / 2, backoffMs)
-    this.#pools.set(key, { untilMs: this.#runtime.monotonicNowMs() + delayMs, backoffMs })
+    const failures = (this.#pools.get(key)?.failures ?? 0) + 1
+    const delayMs = backoffMs(this.#runtime.random('allocation'), failures, FIRST_BACKOFF_MS, MAX_BACKOFF_MS)
+    this.#pools.set(key, { untilMs: this.#runtime.monotonicNowMs() + retryAfterMs + delayMs, failures })
   }
 
   /** Resets the backoff after an allocation. A pause in progress continues, because other matches may still be waiting. */
