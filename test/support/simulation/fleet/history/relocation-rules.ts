@@ -19,7 +19,7 @@ const DRAIN_CACHE_MS = 15_000
 /**
  * Every relocation needs one of these causes:
  * - An operator requested the relocation or drained the region.
- * - The region's lease expired.
+ * - The region's lease expired, or its server was unhealthy.
  * - The region appeared unavailable while the user had a start request in flight or a feed open.
  * - The session had a feed open, and returned to a region that a failover or drain may have taken it from.
  */
