@@ -35,7 +35,7 @@ export type StoredKind = keyof typeof STORED
  */
 export const RESERVE = { burstUnits: 30, msPerUnit: 500 }
 
-/** The exact parsers take time for each value, and run before the load shedder. The largest move still fits in a reserve. */
+/** The exact parsers take time for each value. Only the address pays for that, so that any move fits in a reserve. */
 export const JSON_VALUES_PER_UNIT = 64
 const VALUE_START = /[,:[{]/g
 
@@ -112,8 +112,8 @@ export class RateLimiter {
     if (!this.#players.tryCharge(userId, units)) throw rateLimited(RATE_LIMIT_EXCEEDED, PLAYER_REQUESTS)
 
     if (!isGuest(caller)) return
+    if (this.#socketsByGuest.has(userId) && this.#reserves.tryCharge(userId, units)) return
     const total = units + Math.floor((json.match(VALUE_START)?.length ?? 0) / JSON_VALUES_PER_UNIT)
-    if (this.#socketsByGuest.has(userId) && this.#reserves.tryCharge(userId, total)) return
     if (this.#requests.tryCharge(caller.guestNetwork, total)) return
 
     this.#warn('requests', caller.guestNetwork)

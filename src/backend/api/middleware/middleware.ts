@@ -1,5 +1,6 @@
 import cors from 'cors'
 import type { Request, RequestHandler, Response } from 'express'
+import { isSlowToParse } from '../../../base/exact-json.ts'
 import type { Caller, Role } from '../../../platform/http/callers.ts'
 import {
   type Auth,
@@ -47,14 +48,6 @@ export interface Middleware extends Auth {
   readonly charge: (caller: Caller, units: number) => void
 }
 
-/**
- * Returns the rate limit cost of a match request's body. Only a quarter of the bytes are counted. At that rate, a
- * player who sends five maximum-size updates per second uses half of the rate limit.
- */
-function matchBodyCost(bytes: number): number {
-  return parsingCost(bytes / 4)
-}
-
 export interface MiddlewareDeps {
   readonly access: Authenticator
   readonly rateLimiter: RateLimiter
@@ -83,7 +76,11 @@ export function createMiddleware({ access, rateLimiter, loadShedder }: Middlewar
     jsonBytes: jsonBytes(bodyOptions),
     matchBytes: jsonBytes({
       maxBytes: MAX_MATCH_BODY_BYTES,
-      onRead: (res, body) => charge(res.locals.caller, matchBodyCost(body.length)),
+      // Only a quarter of the bytes count, so that five updates of the largest state per second use half of the rate limit.
+      onRead({ locals }, body) {
+        const json = body.toString()
+        rateLimiter.charge(locals.caller, parsingCost(body.length / 4), isSlowToParse(json) ? { json } : {})
+      },
     }),
     shedLoad: loadShedder.middleware,
     charge,

@@ -123,6 +123,21 @@ describe('the limits of guest login', () => {
     await logIn(server, bob.token).set(from('203.0.113.2')).expect(200)
   })
 
+  it('[ACC-666] charge the address for the values of a state that is slow to parse', async () => {
+    const server = await guestServer({ TRUST_PROXY: '1' })
+    const { body: guest } = await logIn(server)
+    const school = '203.0.113.1'
+    chargeNetwork(server.rateLimiter, school, 9_950)
+    const sendState = (first: number) =>
+      supertest(server.app)
+        .put('/game/matches/00000000-0000-4000-8000-000000000000/state')
+        .set({ ...from(school), ...bearer(guest.token) })
+        .send({ state_version: 0, state: [first, ...Array.from({ length: 4_000 }, () => 0)] })
+
+    await sendState(1).expect(404)
+    await sendState(Number.MAX_SAFE_INTEGER).expect(429)
+  })
+
   it('[ACC-662] count renewals against the player', async () => {
     const server = await guestServer()
     const { body: guest } = await logIn(server)
