@@ -42,6 +42,7 @@ export class UndiciRegionClient implements RegionClient {
   }
 
   async send(request: OutgoingRequest): Promise<IncomingResponse> {
+    request.signal.throwIfAborted()
     // undici ignores an abort while it is connecting.
     const aborted = Promise.withResolvers<never>()
     request.signal.addEventListener('abort', aborted.reject)
