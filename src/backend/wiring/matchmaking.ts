@@ -1,5 +1,4 @@
 import { between } from '../../base/rng.ts'
-import { queueOfShard } from '../matches/reminders/reminders.ts'
 import { FollowedTickets } from '../matchmaking/followed-tickets.ts'
 import { LobbyService } from '../matchmaking/lobby-service.ts'
 import { MatchStarter } from '../matchmaking/match-starter.ts'
@@ -65,7 +64,7 @@ export function composeMatchmaking(deps: MatchmakingDeps, cluster: MatchmakingCl
       ticketRows.hasTicketFor(userId, matchId, deadline),
     seatChanged: (userId, position): void => followedTickets.changed(userId, position),
     offerSeats: (offer, isWithdrawn): void => offers.add({ offer, isWithdrawn }),
-    isAssigned: (shard) => selectServer(queueOfShard(shard), shard)?.isSelf ?? true,
+    isAssigned: (queue, shard) => selectServer(queue, shard)?.isSelf ?? true,
     isQueueSplit: (name) => isQueueSplit(queues.get(name), discovery.leases),
   })
   const { localMatches, rows, rules, gameServers, failedStarts, background, regions } = matches

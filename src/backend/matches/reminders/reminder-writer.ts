@@ -72,8 +72,8 @@ export class ReminderWriter {
     this.#writes.add(write)
   }
 
-  /** Makes one attempt, without waiting in the queue. Without a deadline, it has low priority. */
-  async write(reminder: Reminder, callerDeadline?: Deadline): Promise<void> {
+  /** Makes one attempt, without waiting in the queue. */
+  async write(reminder: Reminder, deadline: Deadline): Promise<void> {
     const { store, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
     const dueAtMs = Math.max(reminder.dueAtMs, nowMs + MIN_AHEAD_MS)
@@ -82,9 +82,7 @@ export class ReminderWriter {
     const storedMs = this.#storedDueAtMs.get(reminder.matchId) ?? -Infinity
     if (nowMs < storedMs && storedMs <= dueAtMs) return
 
-    const add = (deadline: Deadline) => addReminder(store, { ...reminder, dueAtMs }, deadline)
-    if (callerDeadline) await add(callerDeadline)
-    else await withDeadline(runtime, Math.min(TIMEOUT_MS, this.#remainingMs()), add, 'low')
+    await addReminder(store, { ...reminder, dueAtMs }, deadline)
     this.#storedDueAtMs.set(reminder.matchId, dueAtMs)
   }
 
@@ -103,7 +101,8 @@ export class ReminderWriter {
     if (!reminder || this.#remainingMs() <= 0) return false
 
     let isStored = false
-    await background.run(() => this.write(reminder).then(() => (isStored = true)))
+    const write = (deadline: Deadline) => this.write(reminder, deadline).then(() => (isStored = true))
+    await background.run(() => withDeadline(runtime, Math.min(TIMEOUT_MS, this.#remainingMs()), write, 'low'))
     this.#consecutiveFailures = isStored ? 0 : this.#consecutiveFailures + 1
     // An earlier reminder can replace this one during the write.
     if (isStored) return this.#queued.get(matchId) === reminder && this.#queued.delete(matchId)

@@ -77,11 +77,6 @@ export function shardName(topic: string, shard: number): string {
   return `${topic} ${shard}`
 }
 
-/** Every topic begins with its queue's name, which has no spaces. */
-export function queueOfShard(shard: string): string {
-  return shard.slice(0, shard.indexOf(' '))
-}
-
 export function reminderPartition(shard: string, key: string): string {
   return `${shard} ${Math.floor(parseReminder(key).dueAtMs / BUCKET_MS)}`
 }
