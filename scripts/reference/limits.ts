@@ -226,11 +226,7 @@ const SUBJECTS: readonly Subject[] = [
         count(MAX_QUEUED_PER_PLAYER),
         problem('rate_limited'),
       ],
-      [
-        'Move',
-        bytes(match.MAX_MOVE_BYTES),
-        `${problem('invalid_request')}, or ${problem('payload_too_large')} if it is far larger`,
-      ],
+      ['Move', bytes(match.MAX_MOVE_BYTES), problem('invalid_request')],
       [
         'Updates of a shared state',
         `${UPDATES_PER_SECOND} per second in each match`,

@@ -743,7 +743,7 @@ describe('a ticket that makes the start fail', () => {
     expect(seated(match)).toEqual(['cid', 'dan', 'fay'])
   })
 
-  it('[LOBBY-945] keeps the player whom it replaced out of the pool for at most an hour', async () => {
+  it('[LOBBY-945] gives way to the player whom it replaced after waiting for an hour', async () => {
     const { playAlone, skip } = await asyncCluster()
     await playAlone('ann')
     await playAlone('eve', { dataJson: '"poison"' })
