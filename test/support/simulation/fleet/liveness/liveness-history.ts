@@ -159,6 +159,9 @@ export class LivenessHistory {
     const previous = this.#turns.get(matchId)
     if (!game || !hasStarted(match) || previous === 'ended') return
 
+    // A player who already waits in the lobby learns of the start like any turn, which has its own limit.
+    if (match.lobby) this.fulfill('async match', match.members[0]?.userId ?? '')
+
     const state: GameState = JSON.parse(match.stateJson)
     if (match.status !== 'ended' && state.turn === previous?.turn) return
     if (previous) this.#closeTurn(game, turnName(matchId, previous.turn))
