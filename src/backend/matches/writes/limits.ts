@@ -10,7 +10,7 @@ import { TIMER_GRACE_MS } from './catch-up.ts'
 export const MAX_LOCK_MS = 2_000
 const BACKOFF_STEP_MS = 20
 /** A longer wait could let another server's timer overtake a move that was in time. */
-const MAX_BACKOFF_MS = TIMER_GRACE_MS / 2
+const MAX_BACKOFF_MS = 0.75 * TIMER_GRACE_MS
 /** The clients send one change at a time, so they never reach this limit. */
 export const MAX_QUEUED_PER_PLAYER = 5
 /** Operators, game servers and background work share this limit. */
