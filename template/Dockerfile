@@ -18,4 +18,4 @@ COPY --from=build /app ./
 USER node
 EXPOSE 8080
 HEALTHCHECK --start-period=60s CMD curl -fsS --noproxy localhost http://localhost:${PORT:-8080}/health
-CMD ["node", "server.ts"]
+CMD ["node", "--import", "gamemesh/register", "server.ts"]

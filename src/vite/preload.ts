@@ -9,6 +9,7 @@ import type { RulesModule } from '../backend/matches/rules/rules-runner.ts'
 import { runBundler } from '../backend/rules-vm/bundle-rules.ts'
 import { compileRules } from '../backend/rules-vm/vm-rules.ts'
 import { errorMessage } from '../base/errors.ts'
+import { REGISTER_ARGS } from '../cli/up/child-process.ts'
 import { RELOAD_RULES, type ServerMessage } from './messages.ts'
 import { ReloadableRules } from './reloadable-rules.ts'
 
@@ -105,7 +106,7 @@ function stopWithVite(): void {
 
 // The project's own threads and forks would otherwise inherit this file.
 if (isMainThread) {
-  process.execArgv = []
+  process.execArgv = [...REGISTER_ARGS]
 
   makeRulesReloadable()
   reportQueues()

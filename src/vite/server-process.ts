@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { requestStop, untilEnded } from '../cli/up/child-process.ts'
+import { REGISTER_ARGS, requestStop, untilEnded } from '../cli/up/child-process.ts'
 import { LineSplitter } from '../cli/up/server-output.ts'
 import { readEnvironment } from '../platform/config/env.ts'
 import { RELOAD_RULES, type ServerMessage } from './messages.ts'
@@ -26,7 +26,7 @@ export interface ServerProcess {
 
 /** Runs the project's `server.ts` on a free port. */
 export function spawnServer({ root, host, onMessage, onLine, onExit }: ServerProcessOptions): ServerProcess {
-  const child = spawn(process.execPath, ['--import', PRELOAD, 'server.ts'], {
+  const child = spawn(process.execPath, [...REGISTER_ARGS, '--import', PRELOAD, 'server.ts'], {
     cwd: root,
     env: { ...readEnvironment(root).environment, HOST: host, PORT: '0', GAME_DIR: '' },
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

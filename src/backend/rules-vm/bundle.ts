@@ -1,6 +1,11 @@
 import { createHash } from 'node:crypto'
 import { SourceMap } from 'node:module'
 
+/** The extensions that an import can omit. */
+export const IMPORT_EXTENSIONS = ['.ts', '.mts', '.js', '.mjs', '.cjs', '.json']
+/** Vite's suffix for importing a file as a string. */
+export const RAW_SUFFIX = /\?raw$/
+
 /** The global variable to which a bundle assigns the module's exports. */
 export const EXPORTS_NAME = 'gamemeshRules'
 /** The bundle's name in V8's stack traces. */

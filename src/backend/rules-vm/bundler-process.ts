@@ -5,10 +5,14 @@ import { dirname, isAbsolute, relative } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { type Plugin, rolldown, type RolldownLog } from 'rolldown'
 import { errorMessage } from '../../base/errors.ts'
-import { type BundlerOutput, EXPORTS_NAME, type RulesBundle, rulesDigest } from './bundle.ts'
-
-/** Vite's suffix for importing a file as a string. */
-const RAW_SUFFIX = /\?raw$/
+import {
+  type BundlerOutput,
+  EXPORTS_NAME,
+  IMPORT_EXTENSIONS,
+  RAW_SUFFIX,
+  type RulesBundle,
+  rulesDigest,
+} from './bundle.ts'
 
 const path = process.argv[2] ?? ''
 const folder = dirname(path)
@@ -46,7 +50,7 @@ async function bundle(): Promise<RulesBundle> {
     input: path,
     cwd: folder,
     platform: 'browser',
-    resolve: { extensions: ['.ts', '.mts', '.js', '.mjs', '.cjs', '.json'] },
+    resolve: { extensions: IMPORT_EXTENSIONS },
     plugins: [listFiles, loadRawFiles, rejectNodeModules],
     // Tree shaking would drop a statement whose only effect is to throw.
     treeshake: false,

@@ -87,6 +87,7 @@ export function playtest(argv: readonly string[]): Promise<number> {
 }
 
 async function importHook(path: string): Promise<OnTask> {
+  await import('../../backend/rules-vm/register.ts')
   const { onTask } = await import(pathToFileURL(path).href).catch((error: unknown) => {
     throw new CommandError(`cannot load ${path}: ${errorMessage(error)}`, EXIT_USAGE)
   })

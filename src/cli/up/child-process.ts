@@ -1,4 +1,11 @@
 import type { ChildProcess } from 'node:child_process'
+import { extname } from 'node:path'
+
+/** Node's arguments for running a studio's program with `gamemesh/register`. */
+export const REGISTER_ARGS = [
+  '--import',
+  new URL(`../../backend/rules-vm/register${extname(import.meta.filename)}`, import.meta.url).href,
+]
 
 /**
  * Requests a graceful shutdown of a `gamemesh` process by closing its IPC channel (see `stopWithParent`). SIGTERM would

@@ -17,18 +17,17 @@ export interface ServerProcess {
 }
 
 /**
- * Starts `node <script> <args>` in its own process group. Ctrl-C therefore reaches only the supervisor, which stops the
+ * Starts `node <args>` in its own process group. Ctrl-C therefore reaches only the supervisor, which stops the
  * servers in order. The server exits if its IPC channel closes (see `signals.ts`). The main server also uses the
  * channel to receive the demo's state and to send demo commands.
  */
 export function launchServer(
-  script: string,
   args: readonly string[],
   environment: Environment,
   onLine: (line: string) => void,
   onCommand: (command: DemoCommand) => void = () => {},
 ): ServerProcess {
-  const child = spawn(process.execPath, [...SERVER_V8_FLAGS, script, ...args], {
+  const child = spawn(process.execPath, [...SERVER_V8_FLAGS, ...args], {
     env: { ...environment },
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     detached: true,

@@ -2,6 +2,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
 import { makeFolder } from '../../backend/storage/embedded/make-folder.ts'
+import { REGISTER_ARGS } from './child-process.ts'
 import { SupervisedDemo } from './demo.ts'
 import type { LocalServers } from './local-servers.ts'
 import { onStopSignals } from '../signals.ts'
@@ -32,7 +33,7 @@ export async function superviseServers(
   whenReady: () => void,
 ): Promise<number> {
   const { servers, dataDir, program } = local
-  const [script, args] = program === undefined ? [ENTRY, ['serve']] : [program, []]
+  const args = program === undefined ? [ENTRY, 'serve'] : [...REGISTER_ARGS, program]
   const logs = openLogs(local)
   /** The most recent server message that was printed to the terminal. */
   let last = { name: '', text: '' }
@@ -52,7 +53,7 @@ export async function superviseServers(
       url,
       stopTimeoutMs: shutdownTimeoutMs + STOP_MARGIN_MS,
       launch() {
-        const launched = launchServer(script, args, environment, onLine, (command) => demo?.execute(command))
+        const launched = launchServer(args, environment, onLine, (command) => demo?.execute(command))
         // A restarted main server needs the demo's state, including which regions were killed.
         if (demo && index === 0) launched.send({ demo: demo.state })
         return launched

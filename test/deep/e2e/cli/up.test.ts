@@ -259,14 +259,14 @@ describe('gamemesh up', () => {
     )
   })
 
-  it('[CLI-8] stops all its processes if it is interrupted during startup', async () => {
+  it('[CLI-8, DEV-980] stops all its processes if it is interrupted during startup', async () => {
     // This server never becomes ready. It runs until the supervisor closes its IPC channel.
     writeFileSync(
-      join(folder, 'server.js'),
-      "process.on('message', () => {}); console.log(String(process.pid))",
+      join(folder, 'server.ts'),
+      "enum NeedsCompiler {}; process.on('message', () => {}); console.log(String(process.pid))",
     )
     const readLog = (name: string) => readFileSync(join(folder, 'data', 'logs', `${name}.log`), 'utf8')
-    const gamemesh = run('up server.js')
+    const gamemesh = run('up server.ts')
     const pid = await eventually(
       'the first server is launched',
       () => Number(readLog(`main-${port}`)) || undefined,

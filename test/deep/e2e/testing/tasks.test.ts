@@ -1,15 +1,15 @@
-import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, it } from '@jest/globals'
 import { RulesBugError, startMatch } from '#src/testing/index.ts'
 import { callCli } from '#support/cli.ts'
+import { runGamemesh } from '#support/e2e/gamemesh-process.ts'
 import { useProjects } from './project.ts'
 
-const GAMEMESH = join(import.meta.dirname, '../../../../bin/gamemesh.js')
-const HOOK = 'export const onTask = async ({ task }) => ({ next: task.total + 1 })'
+const HOOK = `enum Step { One = 1 }
+  export const onTask = async ({ task }) => ({ next: task.total + Step.One })`
 const ENDLESS_TASKS = `if (type !== 'move') return { state: { total: 0 }, task: { total: 0 } }`
 
 const writeProject = useProjects()
@@ -35,10 +35,14 @@ function playtestArgs(planted: string, hook?: string): string[] {
   const args = ['playtest', path, '--games', '20']
   if (hook === undefined) return args
 
-  const hookPath = join(path, '../computer.mjs')
+  const hookPath = join(path, '../computer.ts')
   writeFileSync(hookPath, hook)
   return [...args, '--on-task', hookPath]
 }
+
+/** Needs its own process, because the command registers module hooks. */
+const playtestWithHook = (planted: string, hook: string) =>
+  runGamemesh(playtestArgs(planted, hook), { folder: tmpdir() }).finished
 
 describe('a test match with tasks', () => {
   const path = writeGame(`if (answer === 'crash') state.a.b`)
@@ -91,10 +95,8 @@ describe('a playtest with tasks', () => {
         const [next] = await once(worker, 'message', { signal })
         return { next }
       }`
-    const { stdout, stderr } = await promisify(execFile)(process.execPath, [
-      GAMEMESH,
-      ...playtestArgs('', hook),
-    ])
+    const { status, stdout, stderr } = await playtestWithHook('', hook)
+    expect(status).toBe(0)
     expect(stdout).toMatch(/^1 +\d+ +3\/3\/3 +p1: 100%\n2 .*Found 0 bugs/ms)
     expect(stderr).not.toContain('--on-task')
   })
@@ -141,7 +143,7 @@ describe('a playtest with tasks', () => {
   ])(
     '[TASK-21, TASK-23] finds $kind, and prints code that reproduces it',
     async ({ planted = '', hook = HOOK, message, steps }) => {
-      const { status, stdout } = await callCli(playtestArgs(planted, hook))
+      const { status, stdout } = await playtestWithHook(planted, hook)
       expect(stdout).toMatch(message)
       expect(status).toBe(1)
 
@@ -155,7 +157,7 @@ describe('a playtest with tasks', () => {
     {
       kind: 'throws',
       hook: 'export const onTask = ({ task }) => task.a.b',
-      message: /task {"total":0}\n.*computer\.mjs:1/s,
+      message: /task {"total":0}\n.*computer\.ts:1/s,
       status: 1,
     },
     {
@@ -171,7 +173,7 @@ describe('a playtest with tasks', () => {
       status: 2,
     },
   ])('[TASK-21] stops if the hook $kind', async ({ hook, message, status }) => {
-    expect(await callCli(playtestArgs('', hook))).toMatchObject({
+    expect(await playtestWithHook('', hook)).toMatchObject({
       status,
       stderr: expect.stringMatching(message),
     })

@@ -26,7 +26,7 @@ async function supervise(behavior: string, stopTimeoutMs = 20_000): Promise<Star
     BEHAVIOR: behavior,
     NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
   }
-  const launch = () => launchServer(SCRIPT, [], environment, (line) => output.push(line))
+  const launch = () => launchServer([SCRIPT], environment, (line) => output.push(line))
   const server = new SupervisedServer({
     name: 'eu',
     url,
@@ -64,7 +64,7 @@ afterEach(async () => {
 describe('a server process', () => {
   it('[CLI-7] drops messages that are sent just after the process exits', async () => {
     const environment = { PORT: String(await freePorts(1)), BEHAVIOR: 'serves' }
-    const server = launchServer(SCRIPT, [], environment, () => {})
+    const server = launchServer([SCRIPT], environment, () => {})
     server.kill()
     // Block the event loop, so that this process has not yet seen the child exit.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300)
