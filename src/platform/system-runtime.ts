@@ -11,7 +11,7 @@ import { SteadyClock } from '../base/steady-clock.ts'
 /** The maximum delay for `setTimeout`. If the delay is longer, Node fires the timer immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 
-function setTimer(ms: number, fire: () => void): () => void {
+export function setTimer(ms: number, fire: () => void): () => void {
   if (ms === 0) {
     const immediate = setImmediate(fire)
     return () => clearImmediate(immediate)

@@ -7,9 +7,10 @@ import { isMainThread, Worker } from 'node:worker_threads'
 import { devHooks } from '../backend/config/dev-hooks.ts'
 import type { RulesModule } from '../backend/matches/rules/rules-runner.ts'
 import { runBundler } from '../backend/rules-vm/bundle-rules.ts'
-import { compileRules } from '../backend/rules-vm/vm-rules.ts'
 import { errorMessage } from '../base/errors.ts'
 import { REGISTER_ARGS } from '../cli/up/child-process.ts'
+import { compileDebuggableRules, isDebugging } from '../testing/debugger.ts'
+import { stopTimersAtBreakpoints } from './debug-clock.ts'
 import { RELOAD_RULES, type ServerMessage } from './messages.ts'
 import { ReloadableRules } from './reloadable-rules.ts'
 
@@ -37,7 +38,7 @@ function compile(rulesPath: string): RulesModule {
     const { files, ...bundle } = runBundler(rulesPath)
     send({ type: 'rulesFiles', files })
     if ('error' in bundle) throw new Error(bundle.error)
-    return compileRules(bundle)
+    return compileDebuggableRules(bundle, rulesPath)
   } catch (error) {
     send({ type: 'rulesInvalid', rulesPath, error: errorMessage(error) })
     throw error
@@ -112,4 +113,5 @@ if (isMainThread) {
   reportQueues()
   reportImports()
   stopWithVite()
+  if (isDebugging) stopTimersAtBreakpoints()
 }

@@ -7,6 +7,8 @@ import { readEnvironment } from '../platform/config/env.ts'
 import { RELOAD_RULES, type ServerMessage } from './messages.ts'
 
 const PRELOAD = pathToFileURL(join(import.meta.dirname, `preload${extname(import.meta.filename)}`)).href
+/** `vite -- --inspect` is meant for the server. With `NODE_OPTIONS`, npm or Vite would take the inspector's port. */
+const INSPECT_ARGS = process.argv.filter((arg) => arg.startsWith('--inspect'))
 const STOP_TIMEOUT_MS = 5_000
 const MAX_STDERR_LENGTH = 4_000
 
@@ -26,7 +28,7 @@ export interface ServerProcess {
 
 /** Runs the project's `server.ts` on a free port. */
 export function spawnServer({ root, host, onMessage, onLine, onExit }: ServerProcessOptions): ServerProcess {
-  const child = spawn(process.execPath, [...REGISTER_ARGS, '--import', PRELOAD, 'server.ts'], {
+  const child = spawn(process.execPath, [...INSPECT_ARGS, ...REGISTER_ARGS, '--import', PRELOAD, 'server.ts'], {
     cwd: root,
     env: { ...readEnvironment(root).environment, HOST: host, PORT: '0', GAME_DIR: '' },
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

@@ -1,3 +1,4 @@
+import type { Runtime } from '../../base/runtime-port.ts'
 import type { RulesModule } from '../matches/rules/rules-runner.ts'
 import type { Queues } from '../matchmaking/queue.ts'
 
@@ -5,6 +6,9 @@ interface DevHooks {
   loadRules?: (path: string) => RulesModule
   onQueueFile?: (path: string, queues: Queues) => void
   onListening?: (port: number, close: () => Promise<void>) => void
+  timers?: Pick<Runtime, 'monotonicNowMs' | 'sleep' | 'deadline'>
+  /** Returns the total time spent at breakpoints. */
+  pausedMs?: () => number
 }
 
 /** `gamemesh/vite` sets these hooks before a project's `server.ts` runs, so that file needs no code for development. */

@@ -8,10 +8,10 @@ export const RAW_SUFFIX = /\?raw$/
 
 /** The global variable to which a bundle assigns the module's exports. */
 export const EXPORTS_NAME = 'gamemeshRules'
-/** The bundle's name in V8's stack traces. */
+/** The bundle's name in V8's stack traces. Under a debugger, a hash follows it. */
 export const SCRIPT_NAME = 'gamemesh-rules'
 
-const POSITION = new RegExp(String.raw`${SCRIPT_NAME}:(\d+):(\d+)`)
+const POSITION = new RegExp(String.raw`${SCRIPT_NAME}(?:-\w+)?:(\d+):(\d+)`)
 
 /** A rules module and its imports as one script. */
 export interface RulesBundle {

@@ -5,6 +5,7 @@ import type { Logger } from '../../base/logger-port.ts'
 import { BlockedTime } from '../../platform/blocked-time.ts'
 import { systemRuntime } from '../../platform/system-runtime.ts'
 import { version } from '../../platform/version.ts'
+import { devHooks } from '../config/dev-hooks.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { HttpWebhookClient } from '../webhook-client/http-webhook-client.ts'
 import { UndiciRegionClient } from '../forwarding/undici-region-client.ts'
@@ -49,6 +50,7 @@ export async function openServices(
 ): Promise<ComposeDeps> {
   const tracer = await openTracer(config, lifecycle, log)
   const runtime = systemRuntime({ log, onClockJump: (jumpMs) => logClockJump(jumpMs, log) })
+  Object.assign(runtime, devHooks.timers)
   const metrics = createMetrics(config.region)
   const reportDiscard = createDiscardReporter(metrics.dataDiscarded, log, runtime)
   const emit = emitSessionEvents(onSessionEvent, log)
@@ -61,7 +63,9 @@ export async function openServices(
   }
   const wait = runtime.deadline(config.storageWaitMs)
   lifecycle.opened('startup timer', () => wait.dispose())
-  const store = await openStore(config, runtime, storeEvents, log, {
+  // The store delays every expiry by the clock's uncertainty, so no session expires at a breakpoint.
+  const clockUncertaintyMs = () => runtime.clockUncertaintyMs() + (devHooks.pausedMs?.() ?? 0)
+  const store = await openStore(config, { ...runtime, clockUncertaintyMs }, storeEvents, log, {
     connectTimeoutMs: config.storageWaitMs,
     waitUntil: signal ? AbortSignal.any([signal, wait.signal]) : wait.signal,
   })

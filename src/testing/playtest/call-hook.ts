@@ -3,6 +3,10 @@ import { inspect } from 'node:util'
 import type { OnTask, TaskRequest } from '../../backend/matches/tasks/on-task.ts'
 import { serializeAnswer, TASK_TIMEOUT_MS } from '../../backend/matches/tasks/task.ts'
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
+import { isDebugging } from '../debugger.ts'
+
+/** A breakpoint can hold the hook for up to a day. */
+const TIMEOUT_MS = isDebugging ? 86_400_000 : TASK_TIMEOUT_MS
 
 /** Calls the studio's hook with a server's limits. Returns a copy of the answer, because the hook may reuse its objects. */
 export async function callHook(
@@ -10,7 +14,7 @@ export async function callHook(
   request: Omit<TaskRequest, 'id' | 'signal'>,
 ): Promise<unknown> {
   const finished = new AbortController()
-  const signal = AbortSignal.timeout(TASK_TIMEOUT_MS)
+  const signal = AbortSignal.timeout(TIMEOUT_MS)
   try {
     const answer = onTask({ ...structuredClone(request), id: crypto.randomUUID(), signal })
     return parseWithEscapedKeys(serializeAnswer(await Promise.race([answer, timeOut(finished.signal)])))
@@ -25,6 +29,6 @@ export async function callHook(
 }
 
 async function timeOut(signal: AbortSignal): Promise<never> {
-  await sleep(TASK_TIMEOUT_MS, undefined, { signal })
-  throw new Error(`it took more than ${TASK_TIMEOUT_MS / 1_000} seconds`)
+  await sleep(TIMEOUT_MS, undefined, { signal })
+  throw new Error(`it took more than ${TIMEOUT_MS / 1_000} seconds`)
 }
