@@ -148,17 +148,19 @@ export class DevServer {
     if (record['message'] === 'the rules printed')
       return this.#reporter.print('info', String(record['output']))
     if (record['message'] === 'the rules failed') return this.#showFailure(record)
-    if (record['message'] === 'a task failed and will run again') return this.#printTaskFailure(record)
+    if (record['message'] === 'a task failed and will run again') return this.#showTaskFailure(record)
 
     const readable = readableLine(line)
     if (readable) this.#reporter.print(readable.level, readable.text)
   }
 
-  /** Shows no overlay, because the game goes on, and the next attempt may succeed. */
-  #printTaskFailure({ attempt, error, stack }: Readonly<Record<string, unknown>>): void {
-    const frames = String(stack).match(STACK_FRAME) ?? []
+  #showTaskFailure({ attempt, outcome, error, stack }: Readonly<Record<string, unknown>>): void {
     const summary = `A task failed on attempt ${String(attempt)}, and will run again: ${String(error)}`
-    this.#reporter.print('error', [summary, ...frames].join('\n'))
+    // The overlay already shows where the rules failed on the answer.
+    if (outcome === 'rejected') return this.#reporter.print('error', summary)
+
+    const trace = String(stack).match(STACK_FRAME)?.join('\n') ?? ''
+    this.#reporter.showRulesError(summary, findSourceLocation(trace, '', this.#serverFiles), trace)
   }
 
   #showFailure({ queue, step, error, stack }: Readonly<Record<string, unknown>>): void {

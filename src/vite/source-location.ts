@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
 
 const CONTEXT_LINES = 2
 const MAX_LINE_LENGTH = 160
-/** Matches a line that ends with `(rules.ts:3)` or `at rules.ts:3`. */
-const POSITION = /^.*(?:\(|\bat )([^()\n]+):(\d+)\)?$/gm
+/** Matches a line that ends with `(rules.ts:3)`, `at rules.ts:3` or `at async file:///server.ts:3:7`. */
+const POSITION = /^.*(?:\(|\bat (?:async )?)([^()\n]+?):(\d+)(?::\d+)?\)?$/gm
 
 export interface SourceLocation {
   readonly file: string
@@ -14,17 +15,18 @@ export interface SourceLocation {
 }
 
 /**
- * Finds the first position in a stack trace or load error that is in the studio's own code. Only `rulesFiles` are read,
+ * Finds the first position in a stack trace or load error that is in the studio's own code. Only `files` are read,
  * because a stack trace can quote a player's move.
  */
 export function findSourceLocation(
   trace: string,
   rulesPath: string,
-  rulesFiles: ReadonlySet<string>,
+  files: ReadonlySet<string>,
 ): SourceLocation | undefined {
   for (const [, path = '', line] of trace.matchAll(POSITION)) {
-    const file = resolve(dirname(rulesPath), path)
-    if (rulesFiles.has(file) && !path.includes('node_modules'))
+    const file =
+      files.values().find((known) => pathToFileURL(known).href === path) ?? resolve(dirname(rulesPath), path)
+    if (files.has(file) && !path.includes('node_modules'))
       return { file, line: Number(line), frame: codeFrame(file, Number(line)) }
   }
   return undefined

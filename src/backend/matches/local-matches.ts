@@ -109,12 +109,12 @@ export class LocalMatches {
 
   /** Each match has its own alarm, so the tick visits them only if the store or another server has changed its state. */
   #tick(): void {
-    const { outageMonitor, peers } = this.#deps
+    const { outageMonitor, peers, tasks } = this.#deps
     // A surge sends `busy`, which would keep players at a server that sheds calls because it has lost the store.
     if (!outageMonitor.isInOutage) peers.checkOwnLoad()
 
     const localOutages = outageMonitor.outages.filter(({ isLocal }) => isLocal).length
-    const conditions = `${outageMonitor.phase} ${localOutages} ${peers.summary}`
+    const conditions = `${outageMonitor.phase} ${localOutages} ${peers.summary} ${tasks.reloadedAtMs}`
     if (conditions !== this.#conditions) this.updateAll()
     this.#conditions = conditions
   }

@@ -2,6 +2,7 @@ import { expect, it } from '@jest/globals'
 import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
 import { connect } from '#src/client/index.ts'
 import { openBrowser } from '#support/browser/browser.ts'
+import { takeScreenshots } from '#support/browser/screenshots.ts'
 import { eventually } from '#support/eventually.ts'
 import { FILES, startProject, TOKENS, untilExited } from '#support/vite-project.ts'
 
@@ -86,17 +87,23 @@ it("[DEV-640] serves the project's files under the server's paths, but no export
     expect(await project.get(path)).toContain('is a Gamemesh export')
 })
 
-it('[TASK-26] runs the onTask hook, and prints its failure', async () => {
+it('[TASK-26] shows why a task failed, and runs it again after each save', async () => {
+  const server = (answer: string) =>
+    FILES['server.ts'].replace('{ routes })', `{ onTask: ({ task }) => ${answer} })`)
+  const rules = (state: string) => `export const view = (state) => state
+export const reduce = (_state, { move, answer = '' }) => ({ state: ${state}, task: move })`
+
   await using project = await startProject({
     'queues.json':
       '{"solo": {"teams": 1, "team_size": 1, "latency_ms": [60000, 60000], "rules": "./rules.ts"}}',
-    'server.ts': FILES['server.ts'].replace(
-      '(config, { routes })',
-      '(config, { onTask: ({ task }) => task.toUpperCase() })',
-    ),
-    'rules.ts': `export const reduce = (_state, { move, answer = '' }) => ({ state: answer, task: move })
-      export const view = (state) => state`,
+    'index.html': '<!doctype html>',
+    'server.ts': server('task.toUpperCase()'),
+    'rules.ts': rules('answer.trim()'),
   })
+  await using browser = await openBrowser()
+  const page = await browser.newPage()
+  const overlay = page.locator('vite-error-overlay')
+  await page.goto(project.url)
   await project.get('/ready')
   const client = await connect(project.url, { token: TOKENS[0] ?? '' })
   await using session = await client.start('seat-0')
@@ -106,8 +113,25 @@ it('[TASK-26] runs the onTask hook, and prints its failure', async () => {
   await eventually('the answer arrives', () => match.state === 'HELLO')
 
   await match.move(7)
-  await project.printed('server.ts:6')
-  expect(project.vite.log()).toContain(
-    '[gamemesh] A task failed on attempt 1, and will run again: task.toUpperCase is not a function\n    at onTask',
+  await overlay.getByText('task.toUpperCase is not a function').waitFor()
+  await overlay.locator('.file', { hasText: 'server.ts:6' }).waitFor()
+  await takeScreenshots([page], 'task-overlay')
+  await project.printed(
+    '[gamemesh] A task failed on attempt 1, and will run again: task.toUpperCase is not a function\nserver.ts:6',
   )
+  await project.printed('\n    at onTask')
+
+  // After this many attempts, the ordinary delay would outlast the test, even after a restart.
+  for (let attempt = 2; attempt <= 8; attempt++) {
+    project.save('rules.ts', `${rules('answer.trim()')} // ${attempt}`)
+    await project.printed(`A task failed on attempt ${attempt}`)
+  }
+
+  project.save('server.ts', server('task'))
+  await project.printed('will run again: the rules failed')
+  await overlay.locator('.file', { hasText: 'rules.ts:2' }).waitFor()
+
+  project.save('rules.ts', rules('answer'))
+  await eventually('the fixed rules get the answer', () => match.state === 7)
+  await overlay.waitFor({ state: 'detached' })
 })

@@ -1,5 +1,6 @@
 import { expect, it } from '@jest/globals'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { findSourceLocation } from '#src/vite/source-location.ts'
 
 const RULES = import.meta.filename
@@ -9,6 +10,9 @@ it.each([
   'Unexpected token (source-location.test.ts:2)',
   'no card at the top, at source-location.test.ts:2',
   'at move (node_modules/chess.js:9)\nat reduce (source-location.test.ts:2)',
+  `    at onTask (${pathToFileURL(RULES).href}:2:7)`,
+  `    at async ${pathToFileURL(RULES).href}:2:7`,
+  `    at onTask (${RULES}:2:7)`,
 ])('[DEV-642] finds the studio’s line in %j', (trace) => {
   expect(findSourceLocation(trace, RULES, FILES)).toEqual({
     file: RULES,

@@ -9,6 +9,7 @@ import { TokenBuckets } from '../../../base/token-buckets.ts'
 import type { OutageMonitor } from '../../regions/outages/outage-monitor.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import { MatchRejectedError } from '../errors.ts'
+import type { MatchConfigs } from '../match-config.ts'
 import { isRunningWithRules, type Match, type PendingTask } from '../match.ts'
 import { policyOf } from '../policy.ts'
 import type { MatchMetrics, TaskOutcome } from '../ports.ts'
@@ -36,6 +37,7 @@ const LOG_LIMITS = { burstUnits: 100, msPerUnit: 100 }
 
 export interface TaskRunnerDeps {
   readonly runId: string
+  readonly queues: MatchConfigs
   readonly onTask?: OnTask | undefined
   readonly rules: Pick<RulesEngine, 'answer'>
   readonly clock: MatchClock
@@ -70,6 +72,9 @@ class TaskFailedError extends Error {
  * so it has the same effect as a crash: the task stays pending until a server takes it over.
  */
 export class TaskRunner {
+  /** When the development server last loaded the studio's code. It may have a fix, so older attempts are retried at once. */
+  reloadedAtMs = -Infinity
+
   readonly #deps: TaskRunnerDeps
   /** The keys are match IDs. */
   readonly #attempts = new Map<string, Attempt>()
@@ -86,6 +91,12 @@ export class TaskRunner {
     this.#deps = deps
     this.#logLines = new TokenBuckets(deps.runtime, LOG_LIMITS)
     deps.background.stopped.addEventListener('abort', () => this.#stop())
+
+    for (const { rules } of deps.queues.values()) {
+      if (!rules?.onReplaced) continue
+      this.reloadedAtMs = deps.runtime.wallNowMs()
+      rules.onReplaced(() => (this.reloadedAtMs = deps.runtime.wallNowMs()))
+    }
   }
 
   get hasHook(): boolean {

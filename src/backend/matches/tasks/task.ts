@@ -26,7 +26,7 @@ export interface TakeoverDeps {
   readonly runId: string
   readonly clock: MatchClock
   readonly peers: Pick<PeerMonitor, 'isGone'>
-  readonly tasks: { readonly hasHook: boolean }
+  readonly tasks: { readonly hasHook: boolean; readonly reloadedAtMs: number }
 }
 
 export function pendingTask(match: Match | undefined): PendingTask | undefined {
@@ -77,6 +77,7 @@ export function takeoverAtMs({ peers, tasks }: TakeoverDeps, match: Match, retry
   if (!isRunningWithRules(match) || !match.task?.run || match.timerFailure) return Infinity
 
   const { attempt, run: assignment } = match.task
+  if (assignment.startAtMs < tasks.reloadedAtMs) return tasks.reloadedAtMs
   if (!tasks.hasHook) return retryAtMs + MISSING_HOOK_DELAY_MS
   if (!peers.isGone(assignment.server)) return retryAtMs
   return Math.min(retryAtMs, assignment.startAtMs + retryDelayMs(match, attempt, GONE_RUNNER_SHARE))
