@@ -16,6 +16,7 @@ import {
   startServing,
   status,
 } from '#support/browser/generated-game.ts'
+import { takeScreenshots } from '#support/browser/screenshots.ts'
 import { freePorts } from '#support/ports.ts'
 
 const PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
@@ -121,6 +122,20 @@ describe('npm start', () => {
     for (const page of [winner, loser]) await button(page, 'Play again').click()
     await inTurnOrder(winner, loser)
     expect(await discs(loser).count()).toBe(0)
+  })
+
+  it('[GAME-961] the page offers to try again if its script is missing or invalid', async () => {
+    const page = await newPage(PHONE)
+    for (const response of [{ status: 404 }, { contentType: 'text/javascript', body: 'newer syntax' }]) {
+      await page.route('**/*.js', (route) => route.fulfill(response), { times: 1 })
+      await page.goto(url)
+      await status(page, 'The game could not be loaded')
+    }
+    await takeScreenshots([page], 'load-failure')
+
+    // The guest must not enter the queue, which other tests use.
+    await page.route('**/game/start', () => {})
+    await Promise.all([page.waitForRequest('**/game/start'), button(page, 'Try again').click()])
   })
 
   it("[GAME-620] the server requires tokens, and commands find the project's store", async () => {
