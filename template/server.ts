@@ -6,6 +6,7 @@ await serve({
   defaults: {
     STORAGE: 'embedded',
     AUTH: 'required',
+    // To use your own login service instead, see node_modules/gamemesh/docs/build/sessions.md.
     GUESTS: 'true',
     // Anyone can become a guest, so keep players from storing scores. Remove this line to use session.setScore().
     SCORE_WRITERS: 'servers',

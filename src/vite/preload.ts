@@ -110,6 +110,7 @@ if (isMainThread) {
   process.execArgv = [...REGISTER_ARGS]
 
   makeRulesReloadable()
+  devHooks.allowsTestPlayers = true
   reportQueues()
   reportImports()
   stopWithVite()

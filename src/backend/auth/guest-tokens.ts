@@ -20,6 +20,15 @@ export interface GuestTokensDeps {
   readonly newId: () => string
 }
 
+/** Does not verify the token. */
+export function hasGuestClaim(token: string): boolean {
+  try {
+    return decode(token)[GUEST_CLAIM] === true
+  } catch {
+    return false
+  }
+}
+
 /** Signs player tokens for players who have no account. It stores nothing. */
 export class GuestTokens {
   readonly #deps: GuestTokensDeps

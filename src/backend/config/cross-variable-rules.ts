@@ -55,7 +55,7 @@ export function checkCrossVariableRules(
   if (env.GUESTS && env.PLAYER_KEY?.kind === 'address')
     report(
       'GUESTS',
-      "cannot sign tokens when PLAYER_KEY is a URL; use a shared secret, or your login service's anonymous accounts",
+      "cannot sign tokens when PLAYER_KEY is a URL; set GUESTS=false, and use your login service's anonymous accounts instead",
     )
   if (env.SCORE_WRITERS === 'servers' && env.PLAYER_KEY === undefined && env.AUTH === undefined)
     report(

@@ -3,6 +3,8 @@ import type { RulesModule } from '../matches/rules/rules-runner.ts'
 import type { Queues } from '../matchmaking/queue.ts'
 
 interface DevHooks {
+  /** Allows guests next to a login service's players. This is not a setting, so that production cannot turn it on. */
+  allowsTestPlayers?: boolean
   loadRules?: (path: string) => RulesModule
   onQueueFile?: (path: string, queues: Queues) => void
   onListening?: (port: number, close: () => Promise<void>) => void

@@ -1,5 +1,4 @@
-import { randomBytes, randomUUID } from 'node:crypto'
-import { assert } from '../../base/errors.ts'
+import { createHmac, randomBytes, randomUUID } from 'node:crypto'
 import type { ReportDiscard } from '../../base/discards.ts'
 import type { Lifecycle } from '../../base/lifecycle.ts'
 import type { Logger } from '../../base/logger-port.ts'
@@ -12,6 +11,7 @@ import { ClusterSecret, type ClusterValues, isProtected, setProtected } from '..
 import { ClusterProtectedError } from '../regions/errors.ts'
 import type { RegionClient } from '../regions/ports.ts'
 import type { ComposeDeps } from '../wiring/deps.ts'
+import { devHooks } from '../config/dev-hooks.ts'
 import type { PlayerKey } from '../config/parsers.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 
@@ -53,14 +53,16 @@ export async function openAccess(
   tokens.start()
   lifecycle.opened('token list', () => tokens.stop())
   const credentials = new ClusterCredentials(secret)
-  if (playerKey)
+  if (playerKey) {
+    const guestSecret = findGuestSecret(playerKey, config, secret)
     return {
       credentials,
       tokens,
       secret,
-      playerTokens: await openPlayerTokens(playerKey, config, client, runtime, log),
-      ...(config.allowsGuests && { guestTokens: await openGuestTokens(playerKey, config, runtime) }),
+      playerTokens: await openPlayerTokens(playerKey, guestSecret, config, { client, runtime, log }),
+      ...(guestSecret && { guestTokens: await openGuestTokens(guestSecret, config, runtime) }),
     }
+  }
   // Authentication is on or off for the whole cluster, so one warning is enough.
   const level = config.role === 'main' ? 'warn' : 'info'
   log[level]('authentication is off: anyone who can reach this server can start and end sessions', {
@@ -69,13 +71,21 @@ export async function openAccess(
   return { credentials, tokens, secret, isLocked: () => secret.isProtected }
 }
 
+/** Returns the secret that signs guests' tokens, or undefined if this server has no guests. */
+function findGuestSecret(key: PlayerKey, config: ServerConfig, secret: ClusterSecret): string | undefined {
+  if (key.kind === 'secrets') return config.allowsGuests ? key.secrets[0] : undefined
+  // On Cassandra, a development server could be part of a production cluster.
+  if (!devHooks.allowsTestPlayers || config.storage.kind !== 'embedded') return undefined
+  // A random secret would cost the test players their seats at every restart.
+  return createHmac('sha256', secret.current).update('test players').digest('hex')
+}
+
 /** Imports the JWT library lazily, because a server without PLAYER_KEY does not need it. */
 async function openPlayerTokens(
   key: PlayerKey,
+  guestSecret: string | undefined,
   { playerAudience: audience, playerIssuer: issuer }: ServerConfig,
-  client: RegionClient,
-  runtime: Runtime,
-  log: Logger,
+  { client, runtime, log }: Pick<OpenAccessDeps, 'client' | 'runtime' | 'log'>,
 ): Promise<PlayerTokens> {
   const { PlayerTokens: Tokens, sharedSecretKeys } = await import('../auth/player-tokens.ts')
   const now = () => runtime.wallNowMs()
@@ -92,17 +102,20 @@ async function openPlayerTokens(
     if (status !== 200) throw new Error(`the login service responded with status ${status}`)
     return body
   }
-  return new Tokens(new LoginServiceKeys({ address: key.address, audience, load, runtime, log }), now, issuer)
+  const loginKeys = new LoginServiceKeys({ address: key.address, audience, load, runtime, log })
+  if (!guestSecret) return new Tokens(loginKeys, now, issuer)
+
+  const { hasGuestClaim } = await import('../auth/guest-tokens.ts')
+  const guestKeys = sharedSecretKeys([guestSecret], audience)
+  const verifiersFor = (token: string) => (hasGuestClaim(token) ? guestKeys : loginKeys).verifiersFor(token)
+  return new Tokens({ verifiersFor }, now, issuer)
 }
 
 async function openGuestTokens(
-  key: PlayerKey,
+  secret: string,
   { playerAudience: audience, playerIssuer: issuer }: ServerConfig,
   runtime: Runtime,
 ): Promise<GuestTokens> {
-  const [secret] = key.kind === 'secrets' ? key.secrets : []
-  assert(secret !== undefined, 'validation guarantees that GUESTS comes with a shared secret')
-
   const { GuestTokens: Tokens } = await import('../auth/guest-tokens.ts')
   // The runtime's consecutive IDs share a prefix, so guests would look alike in a game that shortens their IDs.
   return new Tokens({ secret, audience, issuer, wallNowMs: () => runtime.wallNowMs(), newId: randomUUID })

@@ -1,0 +1,89 @@
+import { generateKeyPairSync } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { parseEnv } from 'node:util'
+import { expect, it } from '@jest/globals'
+import { createSigner } from 'fast-jwt'
+import { connect, loginAsGuest, type TokenSource } from '#src/client/index.ts'
+import { InProcessCluster, ProcessCluster } from '#support/cluster.ts'
+import { followGuide } from '#support/guide-project.ts'
+import { readProjectFile } from '#support/project-files.ts'
+import { startProject, untilExited } from '#support/vite-project.ts'
+
+const GUIDE = 'docs/build/sessions.md'
+const UNAUTHORIZED = { code: 'unauthorized' }
+
+const SUPABASE = {
+  name: 'Supabase',
+  path: '/auth/v1/.well-known/jwks.json',
+  keys: generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+  claims: (project: string) => ({ iss: `https://${project}.supabase.co/auth/v1`, aud: 'authenticated' }),
+}
+const FIREBASE = {
+  name: 'Firebase',
+  path: '/service_accounts/v1/jwk/securetoken@system.gserviceaccount.com',
+  keys: generateKeyPairSync('rsa', { modulusLength: 2048 }),
+  claims: (project: string) => ({ iss: `https://securetoken.google.com/${project}`, aud: project }),
+}
+
+/** Publishes a key as the service does, and returns the guide's settings with only the key's host replaced. */
+async function startStandIn({ name, path, keys, claims }: typeof SUPABASE | typeof FIREBASE) {
+  const jwks = JSON.stringify({ keys: [{ ...keys.publicKey.export({ format: 'jwk' }), kid: 'one' }] })
+  const server = createServer(({ url }, response) => response.writeHead(url === path ? 200 : 404).end(jwks))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+
+  const [block = ''] = new RegExp(`^# ${name}\n[^\`]+`, 'm').exec(readProjectFile(GUIDE)) ?? []
+  const envFile = block.replace(
+    /https:\/\/[^/]+/,
+    `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  )
+  const key = keys.privateKey.export({ type: 'pkcs8', format: 'pem' })
+  const sign = createSigner({ key, kid: 'one', expiresIn: '1h' })
+
+  return Object.assign(server, {
+    envFile,
+    env: parseEnv(envFile) as Record<string, string>,
+    logIn: (project = 'PROJECT') => ({ userId: 'ann', token: sign({ ...claims(project), sub: 'ann' }) }),
+  })
+}
+
+async function startSession(url: string, { userId, token }: { userId: string; token: TokenSource }) {
+  const client = await connect(url, { token })
+  const session = await client.start(userId)
+  await session.exit()
+}
+
+it.each([SUPABASE, FIREBASE])('[DOC-962] the starter accepts its own players from $name', async (service) => {
+  await using standIn = await startStandIn(service)
+  using project = followGuide(GUIDE)
+  await using cluster = new ProcessCluster(standIn.env, { script: join(project.folder, 'server.ts') })
+  const { url } = await cluster.addServer({ MATCH_QUEUES: '', GAME_DIR: '' })
+
+  await startSession(url, standIn.logIn())
+  await expect(startSession(url, standIn.logIn('another'))).rejects.toMatchObject(UNAUTHORIZED)
+})
+
+it('[DEV-960] test players work next to a login service, but only in development', async () => {
+  await using standIn = await startStandIn(SUPABASE)
+  await using project = await startProject({ '.env': standIn.envFile })
+  await project.get('/ready')
+  const guest = await loginAsGuest(project.url)
+
+  project.save('routes.ts', 'export const routes = () => {}')
+  await project.printed('restarted the server')
+  await startSession(project.url, guest)
+  await startSession(project.url, standIn.logIn())
+  for (const token of ['malformed', guest.token().replace(/[^.]+$/, 'A'.repeat(43))])
+    await expect(startSession(project.url, { ...guest, token })).rejects.toMatchObject(UNAUTHORIZED)
+
+  project.vite.child.kill()
+  await untilExited(project.serverPid())
+  await using cluster = new InProcessCluster(standIn.env)
+  const { url } = await cluster.addServer({ DATA_DIR: join(project.folder, 'data') })
+
+  await expect(loginAsGuest(url)).rejects.toThrow('guest login is off')
+  await expect(startSession(url, guest)).rejects.toMatchObject(UNAUTHORIZED)
+  await expect(cluster.addServer({ GUESTS: 'true' })).rejects.toThrow('set GUESTS=false')
+})
