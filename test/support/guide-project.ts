@@ -48,7 +48,7 @@ export function followGuide(guide: string): Disposable & { readonly folder: stri
   return { folder, [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true, maxRetries: 10 }) }
 }
 
-function linkPackages(modules: string): void {
+export function linkPackages(modules: string): void {
   const client = join(modules, '@gamemesh/client')
   mkdirSync(client, { recursive: true })
   writeFileSync(join(client, 'package.json'), '{"type": "module", "exports": "./dist/index.js"}')

@@ -30,7 +30,7 @@ export function isTemporary(error: unknown): boolean {
 
 /** Other errors, such as an illegal move, keep their own message. */
 export function describeError(error: unknown, messages: Messages = {}): string {
-  if (!(error instanceof GamemeshError)) return String(error)
+  if (!(error instanceof GamemeshError)) return error instanceof Error ? error.message : String(error)
   if (error.code === 'cooldown')
     return `You left or did not start a game, or started too many. Try again in ${formatTime(error.retryAfterMs ?? 0)}.`
   return messages[error.code] ?? MESSAGES[error.code] ?? error.message

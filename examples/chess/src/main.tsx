@@ -6,11 +6,10 @@ import { describeError } from './errors.ts'
 import { followRematches } from './follow-rematches.ts'
 import { seat, watchedId } from './links.ts'
 import { PlayerApp } from './player-app.tsx'
-import { Router } from './router.ts'
 import { Failure } from './screens/failure.tsx'
 import { SpectatorApp } from './spectator-app.tsx'
 import type { WatchedMatch } from './types.ts'
-import { Page } from './ui/page.tsx'
+import { Connecting } from './ui/page.tsx'
 
 const root = createRoot(document.body)
 const show = (app: ReactNode) => root.render(<StrictMode>{app}</StrictMode>)
@@ -18,21 +17,13 @@ const watch = (match: WatchedMatch) => show(<SpectatorApp key={match.id} match={
 
 async function start() {
   const guest = await loginAsGuest(location.origin, { key: String(seat) })
-  const client = await connect(location.origin, { token: guest.token })
+  if (!watchedId) return show(<PlayerApp login={guest} />)
 
-  if (watchedId) {
-    const match = await client.spectate<typeof rules>(watchedId)
-    watch(match)
-    await followRematches(client, match, watch)
-  } else {
-    const session = await client.start<typeof rules>(guest.userId)
-    show(<PlayerApp session={session} router={new Router(session)} />)
-  }
+  const client = await connect(location.origin, { token: guest.token })
+  const match = await client.spectate<typeof rules>(watchedId)
+  watch(match)
+  await followRematches(client, match, watch)
 }
 
-show(
-  <Page connection="connecting">
-    <div className="spinner" />
-  </Page>,
-)
+show(<Connecting />)
 start().catch((error) => show(<Failure message={describeError(error)} />))

@@ -1,25 +1,35 @@
-import { useState, useSyncExternalStore } from 'react'
-import { useConnection } from './hooks/use-connection.ts'
+import { useEffect, useMemo, useState, useSyncExternalStore } from 'react'
+import { describeError } from './errors.ts'
+import { type Login, useSession } from './hooks/gamemesh.ts'
 import { useGames } from './hooks/use-games.ts'
 import { useLiveLobby } from './hooks/use-live-lobby.ts'
-import type { Router } from './router.ts'
+import { Router } from './router.ts'
 import { Closed } from './screens/closed.tsx'
 import { Failure } from './screens/failure.tsx'
 import { Home } from './screens/home.tsx'
 import { Lobby } from './screens/lobby.tsx'
 import { Play } from './screens/play.tsx'
 import { RematchLobby } from './screens/rematch-lobby.tsx'
-import type { ChessSession } from './types.ts'
+import type { ChessSession, Rules } from './types.ts'
 import { Link } from './ui/link.tsx'
-import { Page } from './ui/page.tsx'
+import { Connecting, type Connection, Page } from './ui/page.tsx'
 
-export function PlayerApp({ session, router }: { session: ChessSession; router: Router }) {
-  const connection = useConnection(session)
+export function PlayerApp({ login }: { login: Login }) {
+  const { session, status, error } = useSession<Rules>(location.origin, login)
+
+  if (status === 'failed') return <Failure message={describeError(error)} />
+  if (status === 'signedOut' || !session) return <Connecting />
+  return <Screens session={session} connection={status} />
+}
+
+function Screens({ session, connection }: { session: ChessSession; connection: Connection }) {
+  const router = useMemo(() => new Router(session), [session])
+  useEffect(() => router.start(), [router])
+
   const route = useSyncExternalStore(router.subscribe, router.current)
   const games = useGames(session)
   const { lobby, closeLobby } = useLiveLobby(session)
   const [isLobbyHidden, setIsLobbyHidden] = useState(false)
-  if (connection === 'ended') return <Failure message="Your session has ended." />
 
   function screen() {
     if (lobby?.code && !isLobbyHidden)

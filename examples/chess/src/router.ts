@@ -12,15 +12,27 @@ export type Route =
 export class Router {
   readonly #session: ChessSession
   readonly #listeners = new Set<() => void>()
-  #route: Route = { page: 'home' }
+  #route: Route = { page: gameId() ? 'loading' : 'home' }
 
   constructor(session: ChessSession) {
     this.#session = session
-    void this.#load()
-    addEventListener('popstate', () => void this.#load())
+  }
+
+  /** Follows the address and the session until the returned function is called. */
+  start() {
+    const load = () => void this.#load()
+    load()
+    addEventListener('popstate', load)
 
     // A live game arrives here, whether it comes from a button, a rematch or a reload.
-    session.on('match', (match) => match.on('started', () => this.#showLive(match)))
+    const removeListener = this.#session.on('match', (match) =>
+      match.on('started', () => this.#showLive(match)),
+    )
+
+    return () => {
+      removeEventListener('popstate', load)
+      removeListener()
+    }
   }
 
   readonly current = () => this.#route

@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
 import { expectAccessible } from '#support/browser/accessibility.ts'
@@ -17,6 +17,7 @@ import { buildChess, serveChess } from '#support/browser/chess-project.ts'
 import { shell } from '#support/browser/generated-game.ts'
 import { takeScreenshots } from '#support/browser/screenshots.ts'
 import { eventually } from '#support/eventually.ts'
+import { readProjectFile } from '#support/project-files.ts'
 
 const SMALL_PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
 /** The size of a frame in `/seats`, in a window of 1280 by 800. */
@@ -371,4 +372,12 @@ it('[GAME-820] a player loses on time, or after a long disconnect', async () => 
   await white.page.getByText('By forfeit').waitFor({ timeout: 120_000 })
   await Promise.all([white.sees('You win'), patient.sees('You win'), slow.sees('On time')])
   expect(await patient.clockMs('White')).toBe(0)
+})
+
+it("[DOC-964] the client guide's components have no type errors", async () => {
+  const [, sample = ''] = /```tsx\n(.*?)```/s.exec(readProjectFile('docs/clients/javascript.md')) ?? []
+  expect(sample).toContain('useSession')
+
+  writeFileSync(`${folder}/src/sample.tsx`, sample)
+  await shell('cp node_modules/gamemesh/examples/chess/src/hooks/gamemesh.ts src/ && npx tsc', folder)
 })

@@ -1,11 +1,11 @@
+import { useMatch } from '../hooks/gamemesh.ts'
 import { useAction } from '../hooks/use-action.ts'
-import { useMatchEvent } from '../hooks/use-match-event.ts'
 import type { Router } from '../router.ts'
 import type { ChessMatch } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
 
 export function AfterGameActions({ match, router }: { match: ChessMatch; router: Router }) {
-  const isOffered = !!useMatchEvent(match, 'rematch')?.userIds.length
+  const isOffered = !!useMatch(match).rematch?.userIds.length
   const { run, isPending, error } = useAction({ lobby_closed: 'A rematch is no longer possible.' })
   const rematch = () => run(match.rematch().then((next) => router.showDaily(next)))
   // If the opponent has left, the computer takes their seat in the rematch.

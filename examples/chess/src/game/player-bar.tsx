@@ -2,7 +2,7 @@ import type { Color } from 'chess.js'
 import { COLOR_NAMES, type Game, hasClock, isToMove, timeLeftMs } from '../../shared/game.ts'
 import { Piece } from '../board/piece.tsx'
 import { formatTime } from '../format-time.ts'
-import { type MatchClock, useMatchTime } from '../hooks/use-match-time.ts'
+import { type MatchClock, useMatchTime } from '../hooks/gamemesh.ts'
 
 const LOW_TIME_MS = 10_000
 

@@ -1,7 +1,7 @@
 import { readName } from '../../shared/profile.ts'
 import { readTimeControl, TIME_CONTROLS } from '../../shared/time-controls.ts'
+import { useMatch } from '../hooks/gamemesh.ts'
 import { useAction } from '../hooks/use-action.ts'
-import { useMatchEvent } from '../hooks/use-match-event.ts'
 import { inviteLink } from '../links.ts'
 import type { ChessMatch } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
@@ -18,15 +18,14 @@ interface Props {
 }
 
 export function Lobby({ match, code, userId, onClose }: Props) {
-  const roster = useMatchEvent(match, 'roster') ?? match
-  const ended = useMatchEvent(match, 'ended')
+  const { players, host, away, settings, ended } = useMatch(match)
   const { run, isPending, error } = useAction()
   if (ended) return <Closed title="This invitation has expired" onClose={onClose} />
 
-  const isHost = roster.host === userId
-  const me = roster.players.find((player) => player.userId === userId)
-  const friend = roster.players.find((player) => player.userId !== userId)
-  const canStart = friend?.ready && roster.away.length === 0 && !isPending
+  const isHost = host === userId
+  const me = players.find((player) => player.userId === userId)
+  const friend = players.find((player) => player.userId !== userId)
+  const canStart = friend?.ready && away.length === 0 && !isPending
 
   async function start() {
     await match.updateLobby({ ready: true })
@@ -40,11 +39,11 @@ export function Lobby({ match, code, userId, onClose }: Props) {
       <TimeControlPicker
         legend="Minutes + seconds per move"
         options={TIME_CONTROLS}
-        value={readTimeControl({ queue: match.queue, settings: roster.settings })?.id}
+        value={readTimeControl({ queue: match.queue, settings })?.id}
         disabled={!isHost}
         onChange={({ id }) => run(match.updateLobby({ settings: { timeControl: id } }))}
       />
-      <Roster players={roster.players} host={roster.host} away={roster.away} />
+      <Roster players={players} host={host} away={away} />
       <Alert message={error} />
 
       <div className="buttons">

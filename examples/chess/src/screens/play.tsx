@@ -3,10 +3,9 @@ import { GameActions } from '../game/game-actions.tsx'
 import { predict } from '../game/predict.ts'
 import { ReplayControls } from '../game/replay-controls.tsx'
 import { Table } from '../game/table.tsx'
+import { useMatch } from '../hooks/gamemesh.ts'
 import { useAction } from '../hooks/use-action.ts'
-import { useMatchEvent } from '../hooks/use-match-event.ts'
 import { useReplay } from '../hooks/use-replay.ts'
-import { useView } from '../hooks/use-view.ts'
 import type { Router } from '../router.ts'
 import type { ChessMatch, ChessSession } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
@@ -21,8 +20,8 @@ interface Props {
 }
 
 export function Play({ session, match, router }: Props) {
-  const { view, pendingMoves } = useView(match)
-  const hasEnded = !!useMatchEvent(match, 'ended')
+  const { state: view, pendingMoves, ended } = useMatch(match)
+  const hasEnded = !!ended
   const replay = useReplay(match)
   const { run, error } = useAction()
   const goHome = () => router.go()

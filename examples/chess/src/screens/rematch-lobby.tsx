@@ -1,13 +1,12 @@
+import { useMatch } from '../hooks/gamemesh.ts'
 import { useAction } from '../hooks/use-action.ts'
-import { useMatchEvent } from '../hooks/use-match-event.ts'
 import type { ChessMatch } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
 import { Dialog } from '../ui/dialog.tsx'
 
 /** A rematch starts by itself when the opponent accepts. Leaving its lobby withdraws the offer. */
 export function RematchLobby({ match, onClose }: { match: ChessMatch; onClose: () => void }) {
-  const ended = useMatchEvent(match, 'ended')
-  const startError = useMatchEvent(match, 'roster')?.startError
+  const { ended, startError } = useMatch(match)
   const { run, error } = useAction()
 
   return (

@@ -29,3 +29,11 @@ export function Page({ connection, navigation, children }: Props) {
     </>
   )
 }
+
+export function Connecting() {
+  return (
+    <Page connection="connecting">
+      <div className="spinner" />
+    </Page>
+  )
+}

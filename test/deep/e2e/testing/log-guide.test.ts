@@ -1,9 +1,8 @@
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { h, render } from 'preact'
 import { connect, type GameSession } from '#src/client/index.ts'
 import { startMatch } from '#src/testing/index.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
@@ -33,15 +32,9 @@ const DREW = { type: 'drew', card: expect.any(Number) }
 
 beforeAll(async () => {
   folder = dirname(writeProject(''))
-  const pages = readProjectFile('docs/build/log.md') + readProjectFile('docs/clients/javascript.md')
-  const blocks = pages.matchAll(/^```ts title="(.+?)"\n(.*?)^```/gms)
+  const blocks = readProjectFile('docs/build/log.md').matchAll(/^```ts title="(.+?)"\n(.*?)^```/gms)
   for (const [, name = '', code = ''] of blocks) writeFileSync(join(folder, name), code)
   writeFileSync(join(folder, 'screen.ts'), SCREEN)
-
-  // Preact has the same hooks as React, and is already a dependency.
-  const react = join(folder, 'node_modules/react')
-  mkdirSync(react, { recursive: true })
-  writeFileSync(join(react, 'index.js'), `export * from '${import.meta.resolve('preact/compat')}'`)
 
   shown = (await load('screen.ts')).shown
   cluster = new InProcessCluster({ MATCH_QUEUES: join(folder, 'queues.json') })
@@ -82,7 +75,6 @@ it('[DOC-873] the samples have no type errors', () => {
       // The package's entry point would make the compiler check the whole backend.
       gamemesh: [join(ROOT, 'src/backend/matches/rules/rules.ts')],
       '@gamemesh/client': [join(ROOT, 'src/client/index.ts')],
-      react: [join(ROOT, 'node_modules/preact/compat/src/index.d.ts')],
     },
   }
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
@@ -151,25 +143,4 @@ it('[DOC-873] a prediction is shown at once, applied once, and undone if the mov
   expect(shown).toContainEqual({ hand: [1, 2], total: 3 })
   expect(shown.slice(-3)).toEqual([confirmed, { hand: [1, expect.any(Number)], total: 5 }, confirmed])
   expect(shown).not.toContainEqual(expect.objectContaining({ total: 6 }))
-})
-
-it('[DOC-873] the hook renders a component when the match changes', async () => {
-  const { useMatch } = await load('use-match.ts')
-  const { first, second } = await play()
-  function Table() {
-    shown.push(useMatch(second.match))
-    return null
-  }
-  // A component without output needs no DOM.
-  const container = {} as Parameters<typeof render>[1]
-  render(h(Table, null), container)
-  expect(shown).toMatchObject([{ state: { total: 0 }, pendingMoves: [], turn: [first.userId] }])
-
-  await first.match.move(2)
-  await eventually('the component has the new state', () => Object(shown.at(-1)).state.total === 2)
-  expect(shown.at(-1)).toMatchObject({ turn: [second.userId] })
-
-  await second.match.move(1)
-  expect(shown).toContainEqual(expect.objectContaining({ pendingMoves: [1] }))
-  render(null, container)
 })
