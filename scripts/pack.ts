@@ -3,7 +3,7 @@
 // `gamemesh new` passes `--vendor`, which builds only the packages that a game needs, and skips the checks.
 // `--release` builds the packages for npm, where they refer to each other by version instead of by tarball.
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -21,6 +21,12 @@ const ROOT = join(import.meta.dirname, '..')
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
 const DIST = 'dist'
 const WEB_DIST = 'dist/web'
+const EXAMPLES = 'examples'
+/** Running an example leaves keys, stores and exports in its folder, so only these files are packed. */
+const EXAMPLE_SOURCES = [
+  'examples/**/*.{ts,tsx,js,html,css,svg,md,yaml,gd,uid,tscn,godot}',
+  'examples/**/{package,tsconfig,queues,placement-day}.json',
+]
 const OTEL_BUNDLE = 'dist/backend/telemetry/otel-sdk.js'
 const DEV_ONLY_FIELDS = ['private', 'scripts', 'devDependencies', 'allowScripts', 'scarfSettings']
 /** Declares `Symbol.asyncDispose` for programs that compile to an older target. */
@@ -68,8 +74,10 @@ function build(name: string, manifest: Manifest, files: readonly string[] = []):
 }
 
 function packServer(clientTarball: string): string {
+  const examples = globSync(EXAMPLE_SOURCES, { cwd: ROOT, exclude: ['**/node_modules', '**/dist'] })
+  const listed = rootManifest.files.filter((file: string) => file !== DIST && file !== EXAMPLES)
   // Setup builds the browser pages before this script runs.
-  const files = [...rootManifest.files.filter((file: string) => file !== DIST), WEB_DIST]
+  const files = [...listed, ...examples, WEB_DIST]
   const folder = build('gamemesh', serverManifest(), files)
   // Setup's bundle replaces the compiler's output, which imports development dependencies.
   cpSync(join(ROOT, OTEL_BUNDLE), join(folder, OTEL_BUNDLE))

@@ -32,8 +32,8 @@ afterAll(removePackages)
 it.each(NAMES)('[PACK-1] %s contains built modules and types, but no sources or tests', (name) => {
   const files = readdirSync(installed(name), { recursive: true, encoding: 'utf8' })
   expect(files).toEqual(expect.arrayContaining(['LICENSE', 'README.md', 'package.json']))
-  // The template is the source code of a new game.
-  const ownFiles = files.filter((path) => !path.startsWith('template/'))
+  // The template and the examples are the source code of games.
+  const ownFiles = files.filter((path) => !/^(template|examples)\//.test(path))
   expect(ownFiles.filter((path) => /(?<!\.d)\.ts$|\.map$|\.test\./.test(path))).toEqual([])
   const manifest = JSON.parse(readFileSync(join(installed(name), 'package.json'), 'utf8'))
   expect(manifest).toMatchObject({ name, version, license, sideEffects: false })
@@ -51,6 +51,19 @@ it('[PACK-1] gamemesh includes every document that its code refers to', () => {
   )
   expect(documents).toContain('docs/reference/settings.md')
   expect(documents.filter((path) => !existsSync(join(root, path)))).toEqual([])
+})
+
+it('[PACK-1] gamemesh includes every example that its documents link to', () => {
+  const root = installed('gamemesh')
+  const examples = globSync('{docs,examples}/**/*.md', { cwd: root })
+    .flatMap((page) => {
+      const links = readFileSync(join(root, page), 'utf8').match(/(?<=\]\()[^:#)]+(?=[#)])/g) ?? []
+      return links.map((link) => join(page, '..', link))
+    })
+    .filter((path) => /^examples|Samples~/.test(path))
+
+  expect(examples).toContain('examples/chess/src/hooks/gamemesh.ts')
+  expect(examples.filter((path) => !existsSync(join(root, path)))).toEqual([])
 })
 
 it('[PACK-1021] gamemesh includes the OpenTelemetry SDK and Swagger UI with their licenses, but not their packages', async () => {
