@@ -15,22 +15,15 @@ import { playAlone, useProjects } from './project.ts'
 const ROOT = join(import.meta.dirname, '../../../..')
 const PAGE = readFileSync(join(ROOT, 'docs/build/recipes.md'), 'utf8')
 
-function codeBlocks(language: string): string[] {
-  return [...PAGE.matchAll(/^```(\w+)\n(.*?)^```/gms)].flatMap(([, name, code = '']) =>
+function codeBlocks(language: string, page = PAGE): string[] {
+  return [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)].flatMap(([, name, code = '']) =>
     name === language ? code : [],
   )
 }
 
-const [
-  WORDS = '',
-  QUIZ = '',
-  FIRST_DEPLOY = '',
-  PHASES = '',
-  DECK = '',
-  UNDO = '',
-  REACTIONS = '',
-  DICTIONARY = '',
-] = codeBlocks('ts')
+const [WORDS = '', QUIZ = '', FIRST_DEPLOY = '', DECK = '', UNDO = '', REACTIONS = '', DICTIONARY = ''] =
+  codeBlocks('ts')
+const [PHASES = ''] = codeBlocks('ts', readFileSync(join(ROOT, 'docs/start/boardgame-io.md'), 'utf8'))
 const SECOND_DEPLOY = FIRST_DEPLOY.replace('STARTS_IN_NEW_FORMAT = false', 'STARTS_IN_NEW_FORMAT = true')
 const BEFORE_DEPLOYS = `export function reduce(state, event, { players }) {
   if (event.type === 'move') state.scores[players.find(({ userId }) => userId === event.userId).team] += 1
@@ -43,7 +36,7 @@ const start = (source: string, ...players: string[]) => startMatch(writeProject(
 
 describe('the recipes', () => {
   it('[RULES-810] have no type errors', () => {
-    const files = [...codeBlocks('ts'), SECOND_DEPLOY].map((source) => writeProject(source))
+    const files = [...codeBlocks('ts'), SECOND_DEPLOY, PHASES].map((source) => writeProject(source))
     const config = join(dirname(files[0] ?? ''), 'tsconfig.json')
     const compilerOptions = {
       strict: true,
@@ -155,25 +148,45 @@ describe('a change of the format', () => {
 })
 
 describe('phases', () => {
-  it('[RULES-810] pass the turn on, and keep the ball hidden until the reveal', async () => {
+  const bid = (value: unknown) => ({ name: 'placeBid', value })
+  const card = (value: unknown) => ({ name: 'playCard', value })
+
+  it('[RULES-810] collect bids at once, take turns, and pause after each trick', async () => {
     const match = await start(PHASES, 'ann', 'bob')
-    expect(() => match.move('bob', 1)).toThrow('not your turn')
-    expect(() => match.move('ann', 4)).toThrow('Pick one')
+    const ann = { userId: 'ann', hand: [1, 9], tricks: 0 }
+    match.state = { phase: 'bid', trick: [], seats: [ann, { userId: 'bob', hand: [5, 6], tricks: 0 }] }
+    expect(match.turn).toEqual(['ann', 'bob'])
 
-    match.move('ann', 2)
-    expect([match.turn, match.view('bob')]).toEqual([['bob'], { phase: 'guess' }])
-    match.move('bob', 2)
-    expect([match.turn, match.view('bob')]).toMatchObject([[], { phase: 'reveal', ball: 2 }])
+    match.move('bob', bid(0))
+    expect(() => match.move('bob', bid(1))).toThrow('cannot do that')
+    expect(match.view('ann')).toEqual({ phase: 'bid', trick: [], me: ann })
+    match.move('ann', bid(1))
 
-    match.advance(3_000)
-    expect(match.result).toEqual({ winner: 'bob' })
+    expect(() => match.move('bob', card(5))).toThrow('cannot do that')
+    expect(() => match.move('ann', card(5))).toThrow('do not have')
+    match.move('ann', card(1))
+    match.move('bob', card(5))
+    expect([match.turn, match.view('bob')]).toMatchObject([[], { phase: 'collect', trick: [1, 5] }])
+
+    match.advance(2_000)
+    match.move('ann', card(9))
+    match.move('bob', card(6))
+    match.advance(2_000)
+    expect(match.result).toEqual({ winners: ['ann'] })
+  })
+
+  it('[RULES-810] reject malformed moves, and those of another phase', async () => {
+    const match = await start(PHASES, 'ann', 'bob')
+    for (const move of [null, card(1), bid('1'), { name: 'constructor' }, { name: { toString: 1 } }])
+      expect(() => match.move('ann', move)).toThrow(/cannot do that|Bid up to/)
   })
 
   it('[RULES-810] end by their timers after a player has left', async () => {
     const match = await start(PHASES, 'ann', 'bob')
     match.leave('bob')
-    match.advance(43_000)
-    expect(match.endReason).toBe('finished')
+    match.move('ann', bid(1))
+    match.advance(30_000)
+    expect(match.result).toEqual({ timedOut: ['bob'] })
   })
 })
 
