@@ -7,18 +7,26 @@ import { runInThisContext } from 'node:vm'
 import { type RulesBundle, rulesDigest, SCRIPT_NAME } from '../backend/rules-vm/bundle.ts'
 import type { Output } from '../backend/rules-vm/messages.ts'
 import { RulesInstances } from '../backend/rules-vm/rules-instances.ts'
-import { compileRules, type RulesThread, type VmRules } from '../backend/rules-vm/vm-rules.ts'
+import { RulesWorker } from '../backend/rules-vm/rules-worker.ts'
+import { type RulesThread, VmRules } from '../backend/rules-vm/vm-rules.ts'
 
 export const isDebugging = inspector.url() !== undefined
 
 /** Chrome's DevTools lists the rules' files only once they are loaded, and a test would end right after that. */
 let shouldPauseAfterLoad = process.execArgv.some((flag) => flag.startsWith('--inspect-brk'))
 
+/** The tests of one file share a worker. */
+const compiled = new WeakMap<RulesBundle, VmRules>()
+
 /** Under a debugger, the rules run on this thread and have no time limit, like any other code. */
 export function compileDebuggableRules(bundle: RulesBundle, path: string): VmRules {
-  if (!isDebugging) return compileRules(bundle)
+  const startThread = () =>
+    isDebugging
+      ? useThisThread(withSourceMap(bundle, path))
+      : new RulesWorker(bundle.code, { isDevelopment: true })
+  const rules = compiled.get(bundle) ?? new VmRules(bundle, startThread)
+  compiled.set(bundle, rules)
 
-  const rules = compileRules(bundle, () => useThisThread(withSourceMap(bundle, path)))
   if (shouldPauseAfterLoad)
     runInThisContext('debugger // The rules are loaded. Set your breakpoints, and resume.', 'rules-loaded')
   shouldPauseAfterLoad = false
@@ -27,10 +35,13 @@ export function compileDebuggableRules(bundle: RulesBundle, path: string): VmRul
 
 function useThisThread(code: string): RulesThread {
   const output: Output[] = []
-  const instances = new RulesInstances(code, (describe) => output.push({ type: 'printed', text: describe() }))
+  const instances = new RulesInstances(code, true, (describe) =>
+    output.push({ type: 'printed', text: describe() }),
+  )
   instances.usesPromises = true
 
   return {
+    isDevelopment: true,
     hasEnded: false,
     waitUntilIdle: () => true,
     takeOutput: () => output.splice(0),

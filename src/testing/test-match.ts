@@ -29,7 +29,7 @@ import {
 import { MatchClock } from '../backend/matches/rules/match-clock.ts'
 import { RulesEngine, type RulesEngineDeps } from '../backend/matches/rules/rules-engine.ts'
 import type { RulesPlayer } from '../backend/matches/rules/rules.ts'
-import { toJson } from '../backend/matches/rules/to-json.ts'
+import { checkLossless, toJson } from '../backend/matches/rules/to-json.ts'
 import { SpectatorViews } from '../backend/matches/spectators/spectator-views.ts'
 import { MAX_TASKS_WITHOUT_MOVE, pendingTask, serializeAnswer } from '../backend/matches/tasks/task.ts'
 import { moveRequest, profileValue, settingsValue, ticketRequest } from '../backend/schemas/match-requests.ts'
@@ -190,7 +190,9 @@ export class TestMatch<
   }
 
   set state(state: State) {
-    this.#act((_engine, match) => ({ ...match, stateJson: toJson('state', state) }))
+    const stateJson = toJson('state', state)
+    checkLossless(state, 'state')
+    this.#act((_engine, match) => ({ ...match, stateJson }))
   }
 
   /** Undefined until the match has ended. */

@@ -2,7 +2,7 @@
 export interface GlobalsHost {
   nowMs(): number
   random(): number
-  print(values: unknown[]): void
+  readonly console: object
 }
 
 /**
@@ -20,8 +20,8 @@ export function installGlobals(host: GlobalsHost): void {
   })
   Reflect.set(Date.prototype, 'constructor', Date)
 
-  for (const method of ['debug', 'log', 'info', 'warn', 'error'])
-    Reflect.set(console, method, (...values: unknown[]) => host.print(values))
+  for (const [name, method] of Object.entries(host.console))
+    Reflect.set(console, name, (...values: unknown[]) => method(...values))
 
   // `FinalizationRegistry` runs code outside the time limit, and `Atomics` can wait without using the CPU.
   for (const name of ['FinalizationRegistry', 'Atomics']) Reflect.deleteProperty(globalThis, name)

@@ -1,16 +1,18 @@
 import type { LogFields, Logger } from '../../base/logger-port.ts'
-import { MAX_OUTPUT_LINES, type Output } from './messages.ts'
+import type { Output } from './messages.ts'
 
 const WINDOW_MS = 10_000
 
 /** Logs the output of one queue's rules, and drops what exceeds the rate limit. */
 export class RulesConsole {
   readonly #log: Logger
+  readonly #maxLines: number
   #windowEndsAtMs = 0
   #lineCount = 0
 
-  constructor(log: Logger) {
+  constructor(log: Logger, maxLines: number) {
     this.#log = log
+    this.#maxLines = maxLines
   }
 
   write({ type, text }: Output, fields: LogFields): void {
@@ -31,6 +33,6 @@ export class RulesConsole {
       this.#windowEndsAtMs = nowMs + WINDOW_MS
       this.#lineCount = 0
     }
-    return this.#lineCount++ < MAX_OUTPUT_LINES
+    return this.#lineCount++ < this.#maxLines
   }
 }

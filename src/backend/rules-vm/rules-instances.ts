@@ -1,9 +1,9 @@
-import { format } from 'node:util'
 import { Script } from 'node:vm'
 import { BoundedMap } from '../../base/bounded-map.ts'
 import { callRules, describeThrown } from '../matches/rules/calls.ts'
 import type { CallResult, RulesCall } from '../matches/rules/rules-runner.ts'
 import { SCRIPT_NAME } from './bundle.ts'
+import type { Print } from './create-console.ts'
 import { VmContext } from './vm-context.ts'
 
 /** A server needs one instance. Each test match has its own, which is loaded again if it was evicted. */
@@ -14,17 +14,17 @@ export class RulesInstances extends BoundedMap<number, VmContext> {
   /** Rules that have never created a promise cannot have left a callback behind. */
   usesPromises = false
   readonly #code: string
-  readonly #print: (describe: () => string) => void
+  readonly #createContext: () => VmContext
   #script: Script | undefined
 
-  constructor(code: string, print: (describe: () => string) => void) {
+  constructor(code: string, isDevelopment: boolean, print: Print) {
     super(MAX_INSTANCES)
     this.#code = code
-    this.#print = print
+    this.#createContext = () => new VmContext(print, isDevelopment)
   }
 
   load(instance: number): CallResult {
-    const context = new VmContext((values) => this.#print(() => format(...values)))
+    const context = this.#createContext()
     try {
       context.load((this.#script ??= new Script(this.#code, { filename: SCRIPT_NAME })))
     } catch (error) {

@@ -6,6 +6,7 @@ import type { Rules } from '../matches/rules/rules.ts'
 import { limitArrays } from './array-limit.ts'
 import { findBuiltIns, lockBuiltIns } from './built-ins.ts'
 import { EXPORTS_NAME } from './bundle.ts'
+import { createDevelopmentConsole, createProductionConsole, type Print } from './create-console.ts'
 import { type GlobalsHost, installGlobals } from './globals.ts'
 
 const INSTALL_GLOBALS = new Script(`(${installGlobals.toString()})`)
@@ -14,6 +15,7 @@ const EMPTY = new Script('')
 
 /** One instance of a rules module, with its own global object and built-ins. */
 export class VmContext implements Realm {
+  readonly isDevelopment: boolean
   // `afterEvaluate` gives the context its own queue of promise callbacks, which runs after each script.
   readonly #global: Context = createContext(constants.DONT_CONTEXTIFY, { microtaskMode: 'afterEvaluate' })
   /** Saved, because the rules may replace `Math.random` with their own generator. */
@@ -23,11 +25,12 @@ export class VmContext implements Realm {
   #random = fixedRandom()
   #findChangedBuiltIn: (() => string | undefined) | undefined
 
-  constructor(print: GlobalsHost['print']) {
+  constructor(print: Print, isDevelopment: boolean) {
+    this.isDevelopment = isDevelopment
     INSTALL_GLOBALS.runInContext(this.#global)({
       nowMs: () => this.#nowMs,
       random: () => this.#random(),
-      print,
+      console: isDevelopment ? createDevelopmentConsole(print) : createProductionConsole(print),
     } satisfies GlobalsHost)
     this.#enableArrayLimit = LIMIT_ARRAYS.runInContext(this.#global)
     this.#mathRandom = this.#global['Math'].random

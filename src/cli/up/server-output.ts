@@ -2,7 +2,8 @@ import { closeSync, existsSync, fstatSync, openSync, renameSync, writeSync } fro
 import { StringDecoder } from 'node:string_decoder'
 import { isObject, tryParseJson } from '../../base/exact-json.ts'
 
-const MAX_LINE_LENGTH = 64 * 1024
+/** Fits a state that the rules print in full depth. */
+const MAX_LINE_LENGTH = 4 * 1024 * 1024
 
 /** Splits chunks of output into lines. A line that exceeds the length limit is emitted in pieces. */
 export class LineSplitter {

@@ -3,6 +3,7 @@ import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
 import { connect } from '#src/client/index.ts'
 import { openBrowser } from '#support/browser/browser.ts'
 import { takeScreenshots } from '#support/browser/screenshots.ts'
+import { BUNDLER_ONLY_FILES, BUNDLER_ONLY_OUTPUT } from '#support/bundler-only-files.ts'
 import { eventually } from '#support/eventually.ts'
 import { FILES, startProject, TOKENS, untilExited } from '#support/vite-project.ts'
 
@@ -85,6 +86,29 @@ it("[DEV-640] serves the project's files under the server's paths, but no export
     '/dump?import&raw',
   ])
     expect(await project.get(path)).toContain('is a Gamemesh export')
+})
+
+it("[DEV-980, DEV-981, DEV-982] loads the rules' helpers in the server, prints in full, and reports NaN", async () => {
+  await using project = await startProject({
+    ...BUNDLER_ONLY_FILES,
+    'queues.json':
+      '{"solo": {"teams": 1, "team_size": 1, "latency_ms": [60000, 60000], "rules": "./rules.ts"}}',
+    'routes.ts': `import { card } from '@/card'
+      export const routes = (app) => app.get('/api/card', (_req, res) => res.send(card))`,
+    'rules.ts': `export function reduce(state) {
+        if (state) console.dir([[[['x'.repeat(200_000) + 'end']]]])
+        return { state: { total: state ? NaN : 0 } }
+      }
+      export const view = (state) => state`,
+  })
+  expect(await project.get('/api/card')).toBe(BUNDLER_ONLY_OUTPUT)
+  const client = await connect(project.url, { token: TOKENS[0] ?? '' })
+  await using session = await client.start('seat-0')
+  const match = await session.play('solo')
+
+  await expect(match.move(1)).rejects.toMatchObject({ code: 'rules_failed' })
+  await project.printed('The rules failed on "move": state.total is NaN')
+  expect(project.vite.log()).toMatch(/ 'x{200000}end'\n/)
 })
 
 it('[TASK-26] shows why a task failed, and runs it again after each save', async () => {

@@ -52,9 +52,9 @@ describe('the line splitter', () => {
   it('[CLI-4] splits an overlong line into chunks to limit memory use', () => {
     const lengths: number[] = []
     const splitter = new LineSplitter((line) => lengths.push(line.length))
-    for (let chunk = 0; chunk < 10; chunk++) splitter.push(Buffer.alloc(40_000, 'x'))
+    for (let chunk = 0; chunk < 10; chunk++) splitter.push(Buffer.alloc(2_500_000, 'x'))
     expect(lengths).toHaveLength(5)
-    expect(Math.max(...lengths)).toBeLessThan(110_000)
+    expect(Math.max(...lengths)).toBe(5_000_000)
   })
 })
 
