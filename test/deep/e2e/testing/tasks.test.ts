@@ -8,8 +8,8 @@ import { callCli } from '#support/cli.ts'
 import { runGamemesh } from '#support/e2e/gamemesh-process.ts'
 import { useProjects } from './project.ts'
 
-const HOOK = `enum Step { One = 1 }
-  export const onTask = async ({ task }) => ({ next: task.total + Step.One })`
+const HOOK = `enum NeedsCompiler {}
+  export const onTask = async ({ task }) => ({ next: task.total + 1 })`
 const ENDLESS_TASKS = `if (type !== 'move') return { state: { total: 0 }, task: { total: 0 } }`
 
 const writeProject = useProjects()
