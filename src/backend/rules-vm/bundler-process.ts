@@ -68,7 +68,8 @@ async function bundle(): Promise<RulesBundle> {
     sourcemap: 'hidden',
     sourcemapExcludeSources: true,
     comments: false,
-    minify: { compress: false, mangle: false },
+    // Without line breaks, a breakpoint can bind to the end of the previous statement.
+    minify: false,
   })
   const [{ code, map }] = output
   // The bundler loads the module before its imports.
