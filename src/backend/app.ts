@@ -26,6 +26,7 @@ import { playersRouter, type PlayersRouterDeps } from './api/routes/players.ts'
 import type { PlacementPort, Readiness } from './api/ports.ts'
 import { queuesRouter } from './api/routes/queues.ts'
 import { regionsRouter, type RegionsRouterDeps } from './api/routes/regions.ts'
+import { rulesFailuresRouter } from './api/routes/rules-failures.ts'
 import { serversRouter } from './api/routes/servers.ts'
 import { sessionsRouter, type SessionsRouterDeps } from './api/routes/sessions.ts'
 import { spectatorsRouter, type SpectatorsRouterDeps } from './api/routes/spectators.ts'
@@ -63,7 +64,7 @@ export function createApp(deps: AppDeps): Express {
   const { runtime, log, access, loadShedder, requestTimeoutMs, acceptWebSocket } = deps
   const { starts, sessions, players, scoreWriters, queues, tickets, matches, lobbies, viewer, feeds } = deps
   const { gameRegions, routingHints, regions, regionNames, servers, consoleFeeds, demo, gameDir } = deps
-  const { guestTokens, rateLimiter, moves, tokenKey } = deps
+  const { guestTokens, rateLimiter, moves, tokenKey, failures } = deps
   const middleware = createMiddleware(deps)
   const app = createExpressApp().enable(RESPOND_TO_OPTIONS).set('trust proxy', deps.trustedProxies)
 
@@ -79,11 +80,12 @@ export function createApp(deps: AppDeps): Express {
   app.use(matchesRouter({ matches, moves, tickets, lobbies, viewer, tokenKey, runtime }, middleware))
   app.use(spectatorsRouter({ spectators: deps.spectators, access, loadShedder, runtime, log }))
   app.use(guestsRouter({ guestTokens, access, rateLimiter }, middleware))
-  app.use(usersRouter({ sessions, players, tickets, requestTimeoutMs }, middleware))
+  app.use(usersRouter({ sessions, players, tickets, failures, requestTimeoutMs }, middleware))
   app.use(liveRouter({ feeds, acceptWebSocket, runtime }, middleware))
   app.use(regionsRouter({ gameRegions, routingHints, regions, regionNames, servers, sessions }, middleware))
   app.use(serversRouter(servers, middleware))
   app.use(queuesRouter(deps.queueOverview, middleware))
+  app.use(rulesFailuresRouter(failures, middleware))
   app.use(lobbyCodesRouter(tokenKey, middleware))
   if (deps.placement) app.use(placementRouter(deps.placement, runtime, middleware))
   app.use(metricsRouter(deps.metrics))

@@ -28,6 +28,7 @@ export const MESH_OF_ONE: Mesh = {
   queryViews: async () => [],
   queryQueues: async () => new Map(),
   queryStoreHealth: async () => false,
+  queryFailures: async () => ({ responses: new Map(), silent: [] }),
   queryStats: async () => undefined,
   ping: async () => false,
   broadcast: () => {},

@@ -12,6 +12,7 @@ import {
   AUDIT_SAMPLE_SIZE,
   type ClusterAudit,
   type History,
+  type MatchStats,
   type ServerStoreHealth,
   type StoreHealth,
 } from './state.ts'
@@ -50,12 +51,14 @@ const storeHealth = z
 const serverReport = z.object({
   region: boundedString(64),
   connectedPlayers: count.optional(),
+  matchesInPlay: count.optional(),
+  hasRulesFailures: z.boolean().optional(),
   samples: boundedArray(z.unknown(), HISTORY_SLOTS).default([]),
   store: z.unknown().optional(),
   sessions: boundedArray(z.unknown(), AUDIT_SAMPLE_SIZE).default([]),
 })
 
-export interface ServerReport {
+export interface ServerReport extends MatchStats {
   readonly region: string
   readonly connectedPlayers?: number | undefined
   readonly samples: Sample[]
@@ -72,6 +75,7 @@ export interface ClusterStatsDeps {
   readonly audit?: Pick<SessionAudit, 'add' | 'dropExpired' | 'report' | 'refresh'> | undefined
   readonly activeSessions: () => number | undefined
   readonly connectedPlayers: () => number
+  readonly matchStats: (isWatched: boolean) => MatchStats
   readonly reportDiscard: ReportDiscard
   readonly runtime: Runtime
 }
@@ -111,13 +115,14 @@ export class ClusterStats {
 
   /** Responds to a peer's query. Returns an empty object if the request is invalid. */
   report(request: unknown): ServerReport | Record<string, never> {
-    const { region, traffic, store, sample, connectedPlayers, reportDiscard } = this.#deps
+    const { region, traffic, store, sample, connectedPlayers, matchStats, reportDiscard } = this.#deps
     const data = readValue(statsRequest, request, 'statistics', reportDiscard)
     if (!data) return {}
     if (data.isWatched) void store.refresh()
     return {
       region,
       connectedPlayers: connectedPlayers(),
+      ...matchStats(data.isWatched),
       samples: traffic.samplesAfter(data.afterSlot),
       store: store.health,
       sessions: sample.sessionsAfter(data.afterSlot),
@@ -155,6 +160,15 @@ export class ClusterStats {
     const recent = this.reports().filter(({ ageMs }) => ageMs <= MAX_HEALTH_AGE_MS)
     if (recent.length === 0) return undefined
     return recent.reduce((sum, { report }) => sum + (report.connectedPlayers ?? 0), 0)
+  }
+
+  matchStats(): MatchStats {
+    const recent = this.reports().filter(({ ageMs }) => ageMs <= MAX_HEALTH_AGE_MS)
+    const counts = recent.flatMap(({ report }) => report.matchesInPlay ?? [])
+    return {
+      matchesInPlay: counts.length === 0 ? undefined : counts.reduce((a, b) => a + b),
+      hasRulesFailures: recent.some(({ report }) => report.hasRulesFailures),
+    }
   }
 
   audit(): ClusterAudit {

@@ -262,6 +262,7 @@ export class ConsoleFeeds {
       unhealthyServers: observer.unhealthyServers(),
       audit: stats?.audit() ?? { checked: 0, lost: [], servers: 0 },
       connectedPlayers: stats?.connectedPlayers(),
+      ...stats?.matchStats(),
     }
   }
 }

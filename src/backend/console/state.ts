@@ -13,7 +13,14 @@ export type ConsoleMessage =
   | { readonly type: 'history'; readonly history: History }
   | { readonly type: 'store'; readonly servers: readonly ServerStoreHealth[] }
 
-export interface Cluster {
+export interface MatchStats {
+  /** The number of running live matches with a connected player. Counted only while a console is open. */
+  readonly matchesInPlay?: number | undefined
+  /** The details can quote hidden state, so only `/api/rules-failures` has them. */
+  readonly hasRulesFailures?: boolean | undefined
+}
+
+export interface Cluster extends MatchStats {
   readonly server: {
     readonly region: string
     readonly role: 'main' | 'regional'

@@ -46,6 +46,10 @@ export class LocalMatches {
     return match
   }
 
+  countInPlay(): number {
+    return [...this.#matches.values()].filter((match) => match.countsAsInPlay).length
+  }
+
   /** Handles a row that another server has committed. */
   receive(row: Match): void {
     this.#matches.get(row.matchId)?.accept(row)

@@ -180,6 +180,9 @@ export const matchResponse = z
         description:
           'The allocation attempts that had a game server, and the most recent others, oldest first. Not sent to callers with a player token.',
       }),
+    timer_failed: z.literal(true).optional().meta({
+      description: 'Present while a failed timer pauses the match. Sent only to game servers and operators.',
+    }),
     log_bytes: z.int().min(0).optional().meta({
       description:
         'The size of the log, once the rules have logged something. Sent only to game servers and operators.',

@@ -35,8 +35,12 @@ const STORE_QUERY = 'store'
 const STORE_TIMEOUT_MS = 1_000
 const STATS_QUERY = 'stats'
 const STATS_TIMEOUT_MS = 2_000
+const FAILURES_QUERY = 'failures'
+const FAILURES_TIMEOUT_MS = 2_000
 
 const WILDCARDS: readonly string[] = ['0.0.0.0', '::']
+
+const encodeJson = (value: object) => new TextEncoder().encode(JSON.stringify(value))
 
 interface Addresses {
   readonly listen: string
@@ -112,10 +116,9 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
   node.respond(VIEWS_QUERY, () =>
     Object.fromEntries(node.members().map(({ name, status }) => [name, status])),
   )
-  node.respond(QUEUES_QUERY, () => new TextEncoder().encode(JSON.stringify(events.onQueuesQuery())))
-  node.respond(STATS_QUERY, ({ json }) =>
-    new TextEncoder().encode(JSON.stringify(events.onStatsQuery?.(json) ?? {})),
-  )
+  node.respond(QUEUES_QUERY, () => encodeJson(events.onQueuesQuery()))
+  node.respond(STATS_QUERY, ({ json }) => encodeJson(events.onStatsQuery?.(json) ?? {}))
+  node.respond(FAILURES_QUERY, ({ json }) => encodeJson(events.onFailuresQuery?.(json) ?? {}))
   node.respond(STORE_QUERY, () => events.onStoreQuery?.() ?? false)
   for (const topic of MESSAGE_TOPICS)
     node.respond(topic, ({ text }) => {
@@ -156,9 +159,15 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
     },
     async queryStats(to, request) {
       if (!isOpen) return undefined
-      const body = new TextEncoder().encode(JSON.stringify(request))
+      const body = encodeJson(request)
       const { responses } = await node.query(STATS_QUERY, body, { to, timeoutMs: STATS_TIMEOUT_MS }).collect()
       return responses.find(({ ok }) => ok)?.payload.json
+    },
+    async queryFailures(request, to) {
+      const options = { ...(to && { to }), timeoutMs: FAILURES_TIMEOUT_MS }
+      const { responses, silent } = await node.query(FAILURES_QUERY, encodeJson(request), options).collect()
+      const handled = responses.filter(({ ok }) => ok)
+      return { responses: new Map(handled.map(({ from, payload }) => [from, payload.json])), silent }
     },
     async queryStoreHealth(to) {
       for await (const { ok, payload } of node.query(STORE_QUERY, undefined, {

@@ -39,6 +39,7 @@ export function composeApi(deps: LimitedDeps, features: Features): AppDeps {
     placement: role.placement,
 
     consoleFeeds: webConsole.feeds,
+    failures: webConsole.failures,
     demo,
     gameDir: config.gameDir,
   }

@@ -52,7 +52,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const requests = composeRequests(deps, events, matchmaking)
   const core = { auth, cluster, sessions, role, players, matchmaking, requests }
   const feeds = composeLiveFeeds(deps, events, core)
-  const webConsole = composeConsole(deps, events, auth, cluster, sessions, feeds)
+  const webConsole = composeConsole(deps, events, auth, cluster, sessions, matchmaking, feeds)
   const features = { ...core, feeds, webConsole }
 
   deps.metrics.observe({

@@ -1,3 +1,4 @@
+import { ClusterFailures } from '../console/cluster-failures.ts'
 import { ClusterObserver } from '../console/cluster-observer.ts'
 import { ClusterStats } from '../console/cluster-stats.ts'
 import { ConsoleFeeds } from '../console/console-feeds.ts'
@@ -10,6 +11,7 @@ import type { AuthFeature } from './auth.ts'
 import type { ClusterFeature } from './cluster.ts'
 import type { ServerEvents } from './events.ts'
 import type { LimitedDeps } from './limited-stores.ts'
+import type { MatchmakingFeature } from './matchmaking.ts'
 import type { SessionsFeature } from './sessions.ts'
 
 export type ConsoleFeature = ReturnType<typeof composeConsole>
@@ -34,6 +36,7 @@ export function composeConsole(
   { identify }: AuthFeature,
   { servers, discovery, regionHealth }: ClusterFeature,
   { activeCount }: SessionsFeature,
+  { matches: { localMatches, recentFailures } }: MatchmakingFeature,
   liveFeeds: LiveFeeds,
 ) {
   const traffic = new TrafficRecorder(runtime)
@@ -50,6 +53,10 @@ export function composeConsole(
       store: new StoreMonitor(store, storeInfo, storeLimit, runtime),
       activeSessions: () => activeCount.current.activeSessions,
       connectedPlayers: () => liveFeeds.connectedPlayers,
+      matchStats: (isWatched) => ({
+        matchesInPlay: isWatched ? localMatches.countInPlay() : undefined,
+        hasRulesFailures: recentFailures.list().length > 0,
+      }),
       reportDiscard,
       runtime,
     })
@@ -74,8 +81,10 @@ export function composeConsole(
     feeds.log.relocated(from, to, count)
     observer.sessionsRelocated()
   })
+  const hasRules = matchmaking.queues.values().some(({ rules }) => rules)
   return {
     feeds,
+    failures: new ClusterFailures({ own: recentFailures, hasRules, mesh: discovery, reportDiscard }),
     stats,
     start(): void {
       feeds.start()

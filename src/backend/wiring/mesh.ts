@@ -47,6 +47,7 @@ export function meshParticipant(
       onMessage: (topic, json) => receivers[topic](json),
       onQueuesQuery: matchmaking.queueReport,
       onStoreQuery: () => cluster.discovery.isReliable,
+      onFailuresQuery: (request) => webConsole.failures.respond(request),
       onStatsQuery: (request) => webConsole.stats?.report(request),
     },
   }

@@ -5,6 +5,7 @@ import type { RequestContext } from '#src/base/request-context.ts'
 import type { Runtime } from '#src/base/runtime-port.ts'
 import type { PlacementPort, RegionDirectory, SessionsPort } from '#src/backend/api/ports.ts'
 import { Moves } from '#src/backend/api/handlers/moves.ts'
+import { ClusterFailures } from '#src/backend/console/cluster-failures.ts'
 import { type AppDeps, createApp } from '#src/backend/app.ts'
 import { Access } from '#src/backend/auth/access.ts'
 import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
@@ -159,10 +160,16 @@ export class FakeDeps {
     const region = role === 'main' ? 'main' : 'eu'
     const requestDeps = { runtime, log, requestTimeoutMs: REQUEST_TIMEOUT_MS }
     const loadShedder = new LoadShedder(requestDeps)
-    const matchmaking = memoryMatchmaking(runtime).appDeps
+    const { appDeps: matchmaking, matches } = memoryMatchmaking(runtime)
     return {
       ...requestDeps,
       version: '0.0.0',
+      failures: new ClusterFailures({
+        own: matches.recentFailures,
+        hasRules: false,
+        mesh: { queryFailures: async () => ({ responses: new Map(), silent: [] }) },
+        reportDiscard: () => {},
+      }),
       allowedHosts: [],
       trustedProxies: 0,
       access: new Access({ credentials: clusterCredentials(), clock: runtime, region, isLocal: true }),

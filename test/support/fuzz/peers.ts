@@ -7,6 +7,10 @@ import { silentLogger } from '#src/base/logger-port.ts'
 import { isObject, tryParseJson } from '#src/base/exact-json.ts'
 import { createNode } from '#src/mesh/sdk/create-node.ts'
 import { MemoryHub } from '#src/mesh/transport/memory.ts'
+import { ClusterFailures } from '#src/backend/console/cluster-failures.ts'
+import { RecentFailures } from '#src/backend/matches/rules/recent-failures.ts'
+import { failureList } from '#src/backend/schemas/rules-failure.ts'
+import { type Runtime, withDeadline } from '#src/base/runtime-port.ts'
 import { ClusterStats } from '#src/backend/console/cluster-stats.ts'
 import { SessionSample } from '#src/backend/console/session-sample.ts'
 import { slotAt, TrafficRecorder } from '#src/backend/console/traffic-recorder.ts'
@@ -379,7 +383,15 @@ const targets: Record<string, Target<Main>> = {
     const sample = [slotAt(runtime.wallNowMs()) - 5, 3, 1, 2.5, 7]
     const store = { kind: 'cassandra', latencyMs: 2, isOverloaded: false, nodes: { up: 1, total: 3 } }
     const report = toJson(
-      mutate({ region: 'eu', connectedPlayers: 2, samples: [sample], store, sessions: [['id', 'ann', 1]] }),
+      mutate({
+        region: 'eu',
+        connectedPlayers: 2,
+        matchesInPlay: 1,
+        hasRulesFailures: true,
+        samples: [sample],
+        store,
+        sessions: [['id', 'ann', 1]],
+      }),
     )
     const member = { name: 'peer', address: PEER, status: 'alive', isSelf: false } as const
     const reportDiscard = jest.fn()
@@ -391,6 +403,7 @@ const targets: Record<string, Target<Main>> = {
       store: { health: undefined, refresh: async () => {} },
       activeSessions: () => 0,
       connectedPlayers: () => 0,
+      matchStats: () => ({}),
       reportDiscard,
       runtime,
     })
@@ -399,6 +412,24 @@ const targets: Record<string, Target<Main>> = {
     const starts = stats.history().regions.flatMap((region) => region.starts)
     assert(starts.every((value) => value === null || Number.isSafeInteger(value)))
     return stats.reports().length > 0 && reportDiscard.mock.calls.length === 0
+  },
+  async 'a query for the failures of the rules'({ runtime }, mutate, id) {
+    const { failures, reportDiscard } = clusterFailures(runtime)
+    failures.respond(tryParseJson(toJson(mutate({ type: 'read', matchId: id, bugId: '1', offset: 0 }))))
+    return reportDiscard.mock.calls.length === 0
+  },
+  async 'the failures of the rules on a server'({ runtime }, mutate) {
+    const failure = {
+      bug_id: '1',
+      match_id: '0b0e2f0c-5d0e-4c55-9d0b-3f1f6f1f8a11',
+      queue: 'duel',
+      failed_at: '2030-01-01T00:00:00Z',
+      event: 'timer',
+      message: 'a bug',
+    }
+    const { failures } = clusterFailures(runtime, toJson(mutate({ failures: [failure], part: '{}' })))
+    const list = await withDeadline(runtime, 1_000, (deadline) => failures.list(undefined, deadline))
+    return failureList.parse(list).failures.length > 0
   },
   async 'the queue report of a server'({ hostile, request }, mutate, id) {
     const totals = { matched: 2, timedOut: 1, voided: 1, totalWaitMs: 30, maxWaitMs: 20 }
@@ -447,3 +478,12 @@ const targets: Record<string, Target<Main>> = {
 }
 
 export const peers: Suite<Main> = { name: 'peers', isInProcess: true, start: startMain, targets }
+
+function clusterFailures(runtime: Runtime, response = '{}') {
+  const own = new RecentFailures(new Map(), runtime)
+  const mesh = {
+    queryFailures: async () => ({ responses: new Map([['peer', tryParseJson(response)]]), silent: [] }),
+  }
+  const reportDiscard = jest.fn()
+  return { failures: new ClusterFailures({ own, hasRules: true, mesh, reportDiscard }), reportDiscard }
+}

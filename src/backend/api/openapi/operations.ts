@@ -15,6 +15,7 @@ import { placementExplanation } from '../../schemas/placement.ts'
 import { gameRegions } from '../../schemas/player.ts'
 import { lobbyCodeParams, lobbyCodeResponse } from '../../schemas/lobby-code.ts'
 import { queueList } from '../../schemas/queue.ts'
+import { failedCall, failureList, failureParams, failuresQuery } from '../../schemas/rules-failure.ts'
 import {
   drainResponse,
   regionList,
@@ -252,6 +253,29 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
         'Queue statistics, merged from the servers that responded within one second.',
         queueList,
       ),
+    },
+  },
+  {
+    method: 'get',
+    path: '/api/rules-failures',
+    roles: ['operator'],
+    operationId: 'listRulesFailures',
+    summary: 'List recent failures of the rules',
+    tags: ['matches'],
+    requestParams: { query: failuresQuery },
+    responses: { 200: jsonResponse('The failures that the servers have in memory.', failureList) },
+  },
+  {
+    method: 'get',
+    path: '/api/rules-failures/{match_id}/{bug_id}',
+    roles: ['operator'],
+    operationId: 'getFailedCall',
+    summary: 'Get the input of a failed call of the rules',
+    tags: ['matches'],
+    requestParams: { path: failureParams },
+    responses: {
+      200: jsonResponse('The state, event, time and random numbers of the call.', failedCall),
+      404: problemResponse('No server has this failure.'),
     },
   },
   {

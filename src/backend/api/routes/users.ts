@@ -1,5 +1,6 @@
 import type { Router } from 'express'
 import { createRouter, methodNotAllowed } from '../../../platform/http/express.ts'
+import type { ClusterFailures } from '../../console/cluster-failures.ts'
 import type { TicketService } from '../../matchmaking/ticket-service.ts'
 import type { PlayerService } from '../../players/player-service.ts'
 import type { SessionsPort } from '../ports.ts'
@@ -16,6 +17,7 @@ export interface UsersRouterDeps {
   readonly sessions: Pick<SessionsPort, 'eraseUser'>
   readonly players: Pick<PlayerService, 'erase'>
   readonly tickets: Pick<TicketService, 'erase'>
+  readonly failures: ClusterFailures
   readonly requestTimeoutMs: number
 }
 
@@ -31,6 +33,8 @@ export function usersRouter(deps: UsersRouterDeps, { allow, shedLoad }: Middlewa
       const { context } = res.locals
       await deps.players.erase(userId, () => deps.sessions.eraseUser(userId, context), context)
       await deps.tickets.erase(userId, context)
+      // This comes last, because the rules can fail on the user's `leave`.
+      await deps.failures.erase(userId, context.deadline)
       res.status(204).end()
     })
     .all(methodNotAllowed)

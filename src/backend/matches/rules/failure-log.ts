@@ -1,11 +1,11 @@
 import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { RulesRejectedError, RulesThrottledError } from '../errors.ts'
+import { MatchRejectedError, RulesRejectedError, RulesThrottledError } from '../errors.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
 import type { MatchMetrics } from '../ports.ts'
 import { RulesFailedError } from './queue-rules.ts'
-import type { RulesEvent } from './rules.ts'
+import type { RecentFailures, RulesStep } from './recent-failures.ts'
 
 const MAX_REMEMBERED_FAILURES = 1_000
 /** A bad deployment fails in every match at once. The metric still counts the failures that are not logged. */
@@ -14,6 +14,7 @@ const INTERVAL_MS = 10_000
 
 interface FailureLogDeps {
   readonly log: Logger
+  readonly recentFailures?: RecentFailures
   readonly metrics?: Pick<MatchMetrics, 'rulesFailed'> | undefined
   readonly runtime: Pick<Runtime, 'monotonicNowMs'>
 }
@@ -33,15 +34,15 @@ export class FailureLog {
     this.#recorded.clear()
   }
 
-  record(
-    match: Match,
-    step: RulesEvent['type'] | 'view' | 'spectate',
-    error: unknown,
-    userId?: string,
-  ): void {
+  record(match: Match, call: RulesStep, error: unknown): void {
+    const step = call.type
     const { matchId, queue, stateVersion } = match
     const failure = error instanceof RulesFailedError ? error : undefined
     const reason = error instanceof RulesThrottledError ? 'throttled' : (failure?.reason ?? 'error')
+
+    // A call that the time budget has rejected did not run, so there is nothing to reproduce.
+    if (error instanceof RulesRejectedError || !(error instanceof MatchRejectedError))
+      this.#deps.recentFailures?.add(match, call, error)
 
     // Each retry of a timer counts, so that the alert lasts as long as the pause.
     const retryAtMs = step === 'timer' && isRunningWithRules(match) && match.timerFailure?.retryAtMs
@@ -54,7 +55,7 @@ export class FailureLog {
     metrics?.rulesFailed(queue, reason)
     if (!this.#admitLine()) return
 
-    const fields = { match_id: matchId, queue, step, user_id: userId }
+    const fields = { match_id: matchId, queue, step, user_id: 'userId' in call ? call.userId : undefined }
     if (reason === 'throttled') log.warn('the rules were throttled', fields)
     else
       log.error('the rules failed', {

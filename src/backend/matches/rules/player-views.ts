@@ -61,7 +61,7 @@ export class PlayerViews {
     try {
       views.set(userId, call().json)
     } catch (error) {
-      this.#failures.record(match, 'view', error, userId)
+      this.#failures.record(match, { type: 'view', userId }, error)
       if (error instanceof RulesFailedError) views.set(userId, undefined)
     }
   }

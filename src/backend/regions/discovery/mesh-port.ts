@@ -43,6 +43,11 @@ export interface Mesh {
    * member does not respond.
    */
   queryStats(name: string, request: object): Promise<unknown>
+  /** Queries one member, or every live one. An older version that lacks this query is in neither part of the result. */
+  queryFailures(
+    request: object,
+    to?: string,
+  ): Promise<{ responses: Map<string, unknown>; silent: readonly string[] }>
   /** Resolves with true if any of the members responds within a second that the store works well for it. */
   queryStoreHealth(names: readonly string[]): Promise<boolean>
   /** Resolves with true if any of the members responds within a second. Dead members are not queried. */
@@ -70,6 +75,8 @@ export interface MeshEvents {
   onQueuesQuery(): object
   /** Returns this server's response to a member's `queryStats`. The request is unvalidated. */
   onStatsQuery?(request: unknown): object | undefined
+  /** Returns this server's response to a member's `queryFailures`. The request is unvalidated. */
+  onFailuresQuery?(request: unknown): object
   /** Returns this server's response to a member's `queryStoreHealth`. */
   onStoreQuery?(): boolean
   /** Called when the node stops unexpectedly. The node's last member list is no longer valid. */

@@ -61,7 +61,7 @@ export interface ServerDiscoveryDeps {
 export interface MeshParticipant {
   readonly handlers: Pick<
     MeshEvents,
-    'onBroadcast' | 'onMessage' | 'onQueuesQuery' | 'onStatsQuery' | 'onStoreQuery'
+    'onBroadcast' | 'onMessage' | 'onQueuesQuery' | 'onStatsQuery' | 'onStoreQuery' | 'onFailuresQuery'
   >
   readonly openMesh: OpenMesh
   /** Returns this server's current descriptor. `origin` is the fallback for the server's URL. */
@@ -195,6 +195,10 @@ export class ServerDiscovery {
 
   async queryStats(name: string, request: object): Promise<unknown> {
     return this.#mesh?.queryStats(name, request)
+  }
+
+  async queryFailures(request: object, to?: string): ReturnType<Mesh['queryFailures']> {
+    return this.#mesh?.queryFailures(request, to) ?? { responses: new Map(), silent: ['the mesh'] }
   }
 
   async ping(names: readonly string[]): Promise<boolean> {

@@ -30,6 +30,8 @@ describe('GET /openapi.json', () => {
       '/api/regions/status',
       '/api/regions/{region}',
       '/api/regions/{region}/drain',
+      '/api/rules-failures',
+      '/api/rules-failures/{match_id}/{bug_id}',
       '/api/servers',
       '/api/users/{user_id}',
       '/game/exit',

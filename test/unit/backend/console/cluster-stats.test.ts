@@ -65,6 +65,7 @@ function createCluster() {
       store: new StoreMonitor({ check }, { kind: 'embedded' }, state, runtime),
       activeSessions: () => state.activeSessions,
       connectedPlayers: () => state.connectedPlayers,
+      matchStats: () => ({}),
       reportDiscard: () => {},
       runtime,
     })

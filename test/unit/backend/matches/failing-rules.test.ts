@@ -208,6 +208,7 @@ it('[UPG-125] a server counts every failure of the rules, and logs at most 100 i
   const runtime = { monotonicNowMs: () => nowMs }
   const failures = new FailureLog({ log: { ...silentLogger, error }, metrics: { rulesFailed }, runtime })
 
-  for (; nowMs <= 10_000; nowMs += 10) failures.record(voidMissingMatch(`${nowMs}`), 'timer', 'a bug')
+  for (; nowMs <= 10_000; nowMs += 10)
+    failures.record(voidMissingMatch(`${nowMs}`), { type: 'timer' }, 'a bug')
   expect([error.mock.calls.length, rulesFailed.mock.calls.length]).toEqual([101, 1_001])
 })
