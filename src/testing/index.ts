@@ -3,6 +3,7 @@ import { loadTestRules } from './load-rules.ts'
 import { type MatchOptions, TestMatch } from './test-match.ts'
 
 export type { EndReason } from '../backend/matches/match.ts'
+export { type RecordedCall, replayCall } from './replay-call.ts'
 export { RulesBugError } from './rules-bug.ts'
 export type { MatchOptions, TestLogEntry, TestMatch, TestNotification, TestPlayer } from './test-match.ts'
 

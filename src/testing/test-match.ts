@@ -49,7 +49,7 @@ const DAY_MS = 24 * 3_600_000
 const WAITING_FOR_MOVE_MESSAGE = `the task waits for a player's move, because ${MAX_TASKS_WITHOUT_MOVE} tasks have run without one`
 
 /** The most permissive queue. The settings for game servers have no effect. */
-const QUEUE = {
+export const QUEUE = {
   teamSize: MAX_MATCH_PLAYERS,
   minPlayers: 1,
   maxDurationMs: DAY_MS,
@@ -92,6 +92,8 @@ export interface MatchOptions {
   readonly previousSummary?: unknown
   /** The same seed gives the same random numbers. Defaults to 1. */
   readonly seed?: number
+  /** The match time at the start, such as `Date.parse('2030-12-31T23:59Z')`. Defaults to the start of 2030 in UTC. */
+  readonly nowMs?: number
   /** Starts an asynchronous match, as the queue setting does. */
   readonly async?: boolean
   /** Starts the match with backfill on, as the queue setting does. */
@@ -124,7 +126,8 @@ export class TestMatch<
     { failures: () => [], surges: [] },
     { wallNowMs: () => this.#nowMs },
   )
-  #nowMs = START_MS
+  readonly #startMs: number
+  #nowMs: number
   #match: Match
   #views = new Map<string, string | undefined>()
   #notifications: readonly TestNotification[] = []
@@ -137,17 +140,21 @@ export class TestMatch<
       settings = null,
       previousSummary = null,
       seed = 1,
+      nowMs = START_MS,
       async: isAsync = false,
       backfill = false,
       seats = players.length,
     }: MatchOptions,
     print?: (line: string) => void,
   ) {
-    const members = players.map((player, seat) => toMember(player, seat, START_MS))
+    const members = players.map((player, seat) => toMember(player, seat, nowMs))
     if (members.length === 0 || new Set(members.map(({ userId }) => userId)).size < members.length)
       throw new TypeError('players must list at least one player, and each user ID only once')
     if (isAsync && backfill) throw new TypeError('an asynchronous match has no backfill')
+    if (!Number.isFinite(nowMs) || nowMs < 0) throw new RangeError('nowMs must be milliseconds since 1970')
 
+    this.#startMs = nowMs
+    this.#nowMs = nowMs
     this.#rules = rules
     this.#seats = seats
     this.#runner = new TestRunner(rules, {
@@ -171,7 +178,7 @@ export class TestMatch<
       // Only a private match can have players who are not ready.
       lobby: {
         code: '',
-        expiresAtMs: START_MS,
+        expiresAtMs: nowMs,
         admitsStrangers: true,
         rematch: {
           endedMatchId: '',
@@ -180,8 +187,8 @@ export class TestMatch<
         },
       },
     }
-    this.#match = startWithRules(draft, this.#queue, `seed ${seed}`, START_MS)
-    this.#act((engine, match) => engine.apply(match, { type: 'start' }, START_MS))
+    this.#match = startWithRules(draft, this.#queue, `seed ${seed}`, nowMs)
+    this.#act((engine, match) => engine.apply(match, { type: 'start' }, nowMs))
   }
 
   /** A copy of the whole state. Assign to it to set up a position. */
@@ -368,7 +375,7 @@ export class TestMatch<
     const { timerAtMs = 0 } = this
     const maxDurationMs = maxMinutes * 60_000
     const delayMs = timerAtMs - this.#nowMs
-    if (delayMs < maxDurationMs || timerAtMs <= START_MS + maxDurationMs) return
+    if (delayMs < maxDurationMs || timerAtMs <= this.#startMs + maxDurationMs) return
 
     throw new RulesBugError(
       `a timer of ${Math.ceil(delayMs / 60_000)} minutes can never fire, because a match expires without a result after ${maxMinutes} minutes; raise the queue's max_minutes, or shorten the timer`,
@@ -410,7 +417,7 @@ export class TestMatch<
   #assertTimerPrecedesExpiry(): void {
     const { timerAtMs = 0 } = this
     const { expiresAtMs } = this.#match
-    if (timerAtMs <= expiresAtMs || expiresAtMs >= START_MS + MAX_DURATION_MS) return
+    if (timerAtMs <= expiresAtMs || expiresAtMs >= this.#startMs + MAX_DURATION_MS) return
 
     const days = Math.ceil((timerAtMs - expiresAtMs + MAX_IDLE_MS) / DAY_MS)
     throw new RulesBugError(
@@ -524,7 +531,7 @@ function notInMatch(userId: string): MatchRejectedError {
   return new MatchRejectedError('forbidden', `${userId} is not in the match.`)
 }
 
-function throwFailure(_message: string, { step, error, stack, rejected }: LogFields = {}): never {
+export function throwFailure(_message: string, { step, error, stack, rejected }: LogFields = {}): never {
   // A server logs a rejected answer as a failure, but rules are right to reject an invalid one.
   if (step === 'answer' && rejected) throw new RulesRejectedError(String(error))
 
@@ -534,7 +541,7 @@ function throwFailure(_message: string, { step, error, stack, rejected }: LogFie
   )
 }
 
-function toMember(player: TestPlayer, defaultTeam: number, nowMs: number): Member {
+export function toMember(player: TestPlayer, defaultTeam: number, nowMs: number): Member {
   const {
     userId,
     team = defaultTeam,
