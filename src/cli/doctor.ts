@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { errorMessage } from '../base/errors.ts'
 import { silentLogger } from '../base/logger-port.ts'
 import { withDeadline } from '../base/runtime-port.ts'
@@ -5,6 +6,7 @@ import { parseAddress } from '../mesh/transport/addresses.ts'
 import { checkRollout } from '../backend/matches/rollout-check.ts'
 import { hasLease } from '../backend/regions/failover/region-health.ts'
 import type { RegistryContent, ServerLease } from '../backend/regions/discovery/server-registry.ts'
+import { readQueueFile } from '../backend/config/queue-file.ts'
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
 import { openStore } from '../backend/startup/open-store.ts'
 import { hasStore } from '../backend/storage/embedded/data-file.ts'
@@ -26,7 +28,7 @@ const DOCTOR = {
   name: 'doctor',
   description:
     "Checks the configuration, the store, Cassandra's replication and settings, and every region and server.\n" +
-    'Looks for unreadable records, and tries the queues and rules of MATCH_QUEUES on the stored matches without saving anything.\n' +
+    'Looks for unreadable records, and tries the queues and rules of MATCH_QUEUES, or else of ./queues.json, on the stored matches without saving anything.\n' +
     'Prints a fix for each error and warning. Exits with status 1 if it finds an error.',
   flags: {
     scanSeconds: { ...count('the time limit for each scan of the store', 1, 3_600), default: '20' },
@@ -40,6 +42,8 @@ const CONNECT_TIMEOUT_MS = 3_000
 const RESPONSE_TIMEOUT_MS = 10_000
 const STORE_TIMEOUT_MS = 10_000
 const LABEL_WIDTH = 7
+/** A generated project names this file only in `server.ts`, which a command does not read. */
+const PROJECT_QUEUES = 'queues.json'
 
 const ok = (message: string): Finding => ({ severity: 'ok', message })
 const failure = (message: string, remedy: string): Finding => ({ severity: 'error', message, remedy })
@@ -137,9 +141,13 @@ async function* checkDeployment(
   yield* await findUnhealthyServers(store, registry.servers)
   yield* checkClocks(store, registry.servers)
 
-  const { queues } = config.getSecrets()
+  const configured = config.getSecrets().queues
+  const { queues = configured, errors = [] } =
+    !configured && existsSync(PROJECT_QUEUES) ? readQueueFile(PROJECT_QUEUES) : {}
   const served = servedQueues(registry)
-  if (queues) {
+  if (errors.length > 0)
+    yield failure(`${PROJECT_QUEUES}: ${errors.join('; ')}`, 'fix it, or set MATCH_QUEUES')
+  else if (queues) {
     const check = await checkRollout({ store: store.matches, queues, runtime: systemRuntime() }, scanMs)
     yield* describeRolloutCheck(check, queues, served)
   } else if (served.size > 0) yield NO_QUEUE_FILE

@@ -141,6 +141,6 @@ describe('npm start', () => {
   it("[GAME-620] the server requires tokens, and commands find the project's store", async () => {
     expect((await fetch(`${url}/game/players`)).status).toBe(401)
     expect(await shell('npx gamemesh backup backups/today', game)).toContain('copied ./data')
-    expect(await shell('MATCH_QUEUES=queues.json npx gamemesh doctor', game)).not.toMatch(/^(?!ok)\w/m)
+    expect(await shell('npx gamemesh doctor', game)).not.toMatch(/^(?!ok)\w/m)
   })
 })
