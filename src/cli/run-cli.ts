@@ -59,7 +59,7 @@ Run servers:
 
 Manage a cluster:
   sessions   list, show and end sessions
-  matches    list, show, end and fail over matches, and print their logs
+  matches    list, show, debug, end and fail over matches, and print their logs
   regions    list, drain, undrain and remove regions
   top        show a live overview of the cluster
   doctor     check the configuration, the store, the regions and the servers

@@ -1,10 +1,21 @@
 import { z } from 'zod'
 import { parseCode } from '../../backend/matches/lobbies/codes.ts'
+import type { RulesFailure } from '../../backend/schemas/rules-failure.ts'
+import { errorMessage } from '../../base/errors.ts'
 import { quote } from '../../platform/config/parsers.ts'
+import { file } from '../../platform/config/settings.ts'
 import { formatAge, formatElapsed } from '../../status-text/format.ts'
 import { type Command, count, UsageError } from '../flags.ts'
 import { alignColumns, formatTime } from '../table.ts'
-import { CommandError, EXIT_OK, EXIT_UNAUTHORIZED, printable, printNotice } from '../terminal.ts'
+import {
+  CommandError,
+  EXIT_NOT_FOUND,
+  EXIT_OK,
+  EXIT_UNAUTHORIZED,
+  printable,
+  printNotice,
+} from '../terminal.ts'
+import { listFailures, writeTests } from './failure-test.ts'
 import { callApi, type Target, TOKEN_HINT } from './http.ts'
 import { COMMON_FLAGS, EXIT_STATUS_HELP, printResult } from './output.ts'
 import { USER_FLAG } from './sessions.ts'
@@ -44,6 +55,7 @@ const matchView = matchSummary.extend({
       waits_for_move: z.boolean(),
     })
     .optional(),
+  timer_failed: z.boolean().optional(),
   log_bytes: z.number().optional(),
   log_truncated: z.boolean().optional(),
   epoch: z.number().optional(),
@@ -61,7 +73,7 @@ const matchView = matchSummary.extend({
   result: z.unknown().optional(),
   webhook: z.string().optional(),
 })
-type Match = z.infer<typeof matchView>
+type Match = z.infer<typeof matchView> & { readonly rules_failures?: readonly RulesFailure[] }
 
 const queueList = z.object({
   recent_matches: z.array(matchSummary),
@@ -172,7 +184,7 @@ async function locateMatch(input: string, flags: Parameters<typeof findTarget>[0
 
   const target = await findTarget(flags)
   const id = code === undefined ? input : await resolveCode(target, code)
-  return { target, path: `/game/matches/${id}` }
+  return { target, id, path: `/game/matches/${id}` }
 }
 
 async function resolveCode(target: Target, code: string): Promise<string> {
@@ -184,7 +196,9 @@ function describeMatch(match: Match): string[] {
   return alignColumns([
     ['Match:', match.match_id],
     ['Queue:', describeQueue(match)],
-    ['Status:', describeStatus(match)],
+    ['Status:', describeStatus(match) + describeRules(match)],
+    ...(match.rules_failures ?? []).flatMap(failureRows),
+    ...optional('Reproduce:', match.rules_failures?.[0] && `gamemesh matches debug ${match.match_id}`),
     ['Region:', match.region],
     ...optional(
       'Private:',
@@ -212,6 +226,18 @@ function describeMatch(match: Match): string[] {
   ])
 }
 
+function describeRules(match: Match): string {
+  if (match.timer_failed) return ', paused because the rules failed on the timer'
+  return match.rules_failures?.length ? ', the rules failed' : ''
+}
+
+function failureRows({ failed_at: failedAt, event, message, source }: RulesFailure): string[][] {
+  return [
+    ['Failed:', `${formatTime(failedAt)} on ${event}`],
+    ['Error:', source ? `${message} (${source})` : message],
+  ]
+}
+
 function describeTask({ task }: Match): string | undefined {
   if (!task) return undefined
   const status = task.waits_for_move ? "waiting for a player's move" : `attempt ${task.attempt}`
@@ -225,9 +251,44 @@ function describeLog({ log_bytes: bytes, log_truncated: isTruncated }: Match): s
 
 const show = matchCommand(
   'matches show',
-  "Shows a match's members, turn, summary, pending task, epochs and result.",
-  (target, path) => callApi(target, { path }, matchView),
+  "Shows a match's members, turn, summary, pending task, epochs and result, and where its rules failed.",
+  async (target, path) => {
+    const match = await callApi(target, { path }, matchView)
+    if (!target.token) return match
+    // A game server's token can read a match but not its failures, and an older server does not list them.
+    const failures = await listFailures(target, match.match_id).catch((error: unknown) =>
+      printNotice(`cannot check whether the rules failed: ${errorMessage(error)}`),
+    )
+    return failures?.length ? { ...match, rules_failures: failures } : match
+  },
 )
+
+const DEBUG = {
+  name: 'matches debug',
+  description: "Writes a test that repeats the calls on which a match's rules failed.",
+  args: 'MATCH_ID|CODE',
+  flags: {
+    rules: { ...file('rules module to test'), defaultDescription: "the queue's module in ./queues.json" },
+    ...COMMON_FLAGS,
+  },
+  notes: `Run it in your game's folder. See docs/build/debugging.md.\n\n${EXIT_STATUS_HELP}`,
+} satisfies Command
+
+const debug = subcommand(DEBUG, async ({ flags, args: [input = ''] }) => {
+  const { target, id } = await locateMatch(input, flags)
+  const failures = await listFailures(target, id)
+  if (!failures[0])
+    throw new CommandError(
+      "no reachable server has a failure of this match; servers keep only a few matches for each bug, so choose one from the console's overview",
+      EXIT_NOT_FOUND,
+    )
+
+  const path = `failure-${failures[0].match_id}.test.mjs`
+  await writeTests(target, failures, path, flags.rules)
+  const rows = [...failures.flatMap(failureRows), ['Wrote:', path], ['Run:', `npm test -- ${path}`]]
+  printResult(flags.json, { path, failures }, alignColumns(rows))
+  return EXIT_OK
+})
 
 const LOG = {
   name: 'matches log',
@@ -298,5 +359,5 @@ const failover = matchCommand(
 )
 
 export function matches(argv: readonly string[]): Promise<number> {
-  return runSubcommand('matches', { list, show, log, end, failover }, argv)
+  return runSubcommand('matches', { list, show, log, debug, end, failover }, argv)
 }
