@@ -10,6 +10,7 @@ import { MatchLog } from './match-log.tsx'
 import { MatchState } from './match-state.tsx'
 import { DEFAULT_INTERVAL_MS, usePolling } from './polling.ts'
 import { playerUrl } from './route.ts'
+import { MatchFailures, useRulesFailures } from './rules-failures.tsx'
 import { LoadError, Table } from './table.tsx'
 
 export type Match = z.infer<typeof matchResponse>
@@ -25,10 +26,15 @@ const STATUS_CLASSES = {
 
 export function MatchStatus({
   match,
+  hasFailed,
 }: {
-  readonly match: Pick<Match, 'status' | 'waiting_for' | 'end_reason'>
+  readonly match: Pick<Match, 'status' | 'waiting_for' | 'end_reason' | 'timer_failed'>
+  readonly hasFailed?: boolean
 }) {
   const { status, waiting_for: waitingFor, end_reason: endReason } = match
+  if (match.timer_failed) return <span class="bad">{labels.timerFailed}</span>
+  if (hasFailed && status === 'running') return <span class="bad">{labels.runningWithFailure}</span>
+
   const text = waitingFor === 'capacity' ? labels.waitingForCapacity : (labels.status[status] ?? status)
   return (
     <span class={STATUS_CLASSES[status]}>
@@ -44,6 +50,7 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
   const query = viewerId.value && `?view=${encodeURIComponent(viewerId.value)}`
   const load = () => callApi<Match>('GET', path + query)
   const { data: match, error } = usePolling(path, load, DEFAULT_INTERVAL_MS, query + token.value)
+  const { failures } = useRulesFailures(id)
   if (!match) return <LoadError error={error} />
 
   const {
@@ -68,9 +75,10 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
         </h2>
         {match.queue} · {match.region} · {match.async && `${labels.async} · `}
         {match.private && `${labels.private} · `}
-        <MatchStatus match={match} />
+        <MatchStatus match={match} hasFailed={failures.length > 0} />
       </div>
       <LoadError error={error} />
+      {failures.length > 0 && <MatchFailures id={match.match_id} failures={failures} />}
       {status === 'lobby' && startError && <p class="warning">{labels.startError[startError]}</p>}
       <dl class="match-fields">
         {teams.map((team, index) => (

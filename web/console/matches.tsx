@@ -3,6 +3,7 @@ import { readField } from '../components/form-fields.ts'
 import { formatTime, strings } from './language.ts'
 import { MatchDetails, MatchStatus } from './match-details.tsx'
 import { usePolling } from './polling.ts'
+import { ClusterFailures, useRulesFailures } from './rules-failures.tsx'
 import { LoadError, ShortId, Table } from './table.tsx'
 
 const labels = strings.matches
@@ -22,6 +23,7 @@ export function Matches({ argument }: { readonly argument: string }) {
 
 function Queues() {
   const { data, error } = usePolling<QueueList>('api/queues')
+  const rules = useRulesFailures()
   if (!data) return <LoadError error={error} />
   const unresponsive = data.unresponsive_servers.map(serverName).join(', ')
   const waiting = data.queues.reduce((sum, queue) => sum + (queue.waiting ?? 0), 0)
@@ -42,6 +44,7 @@ function Queues() {
       </h1>
       {warning}
       <LoadError error={error} />
+      <ClusterFailures {...rules} />
       <section class="panel scrolls" tabIndex={0}>
         <h2>{labels.queuesTitle}</h2>
         <Table
@@ -78,7 +81,11 @@ function Queues() {
               cells: [
                 <ShortId key="id" id={match.match_id} href={`#matches/${match.match_id}`} />,
                 match.queue,
-                <MatchStatus key="status" match={match} />,
+                <MatchStatus
+                  key="status"
+                  match={match}
+                  hasFailed={rules.failures.some(({ match_id: id }) => id === match.match_id)}
+                />,
                 match.region,
                 match.players,
                 formatTime(Date.parse(match.started_at)),

@@ -18,6 +18,7 @@ import { callApi, cluster, demo, events, storeHealth } from './connection.ts'
 import { failoverGuideRegion } from './failover-guide-region.ts'
 import { formatTime, strings } from './language.ts'
 import { RemoveButton } from './regions.tsx'
+import { ClusterFailures, useRulesFailures } from './rules-failures.tsx'
 import { StoreHealth } from './store-health.tsx'
 import {
   countAliveServers,
@@ -40,6 +41,7 @@ const command = (body: DemoCommand) => callApi('POST', 'api/demo', body)
 export function Overview() {
   const clusterState = cluster.value
   const demoState = demo.value
+  const rules = useRulesFailures()
   if (!clusterState) return null
   const sentence = overviewHeadline(clusterState, demoState, strings.summary)
   const isFailing = unavailableRegions(clusterState).length > 0 || clusterState.audit.lost.length > 0
@@ -69,6 +71,7 @@ export function Overview() {
           {labels.auditScope(AUDIT_SAMPLE_SIZE, clusterState.audit.servers, countServers(clusterState))}
         </p>
       </div>
+      <ClusterFailures {...rules} />
       {/* In the demo, the charts come after the map. */}
       {!demoState && <Charts />}
       <div class="beside">
@@ -169,7 +172,7 @@ function countServers(clusterState: Cluster): number {
 /** A tile is green only while the whole cluster is healthy. */
 function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] {
   const { stats } = labels
-  const { audit, connectedPlayers } = clusterState
+  const { audit, connectedPlayers, matchesInPlay } = clusterState
   const regions = countedRegions(clusterState)
   const hasOutage =
     unavailableRegions(clusterState).length > 0 || Boolean(clusterState.unhealthyServers?.length)
@@ -219,9 +222,14 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
       },
     ]
   const sessions = totalSessions(clusterState.regions)
+  const matches = {
+    name: stats.matchesInPlay,
+    value: matchesInPlay === undefined ? '-' : formatCount(matchesInPlay),
+  }
   const aliveServers = countAliveServers(clusterState)
   return [
     ...common,
+    ...(clusterState.server.queues.length > 0 ? [matches] : []),
     { name: stats.sessions, value: sessions === undefined ? '-' : formatCount(sessions) },
     {
       name: strings.summary.servers,

@@ -140,3 +140,46 @@ it('[TASK-24, TASK-25] shows a pending task to an operator, as the CLI does, but
   await page.getByRole('group', { name: 'Pending task' }).getByText('QUARTZ').waitFor()
   await page.getByText(/^Requested \d+ \w+ ago · attempt \d$/).waitFor()
 })
+
+it('[FAIL-1, FAIL-2] counts the matches in play, and leads an operator from the overview to a failed move', async () => {
+  await using cleanup = new AsyncDisposableStack()
+  const own = cleanup.adopt(new InProcessCluster(), (started) => started.close())
+  const rules = join(own.folder, 'rules.mjs')
+  writeFileSync(
+    rules,
+    `export const view = () => null
+    export function reduce(state, { move }) { if (move) throw new Error('no card ' + move); return { state: 1 } }`,
+  )
+  const { url } = await own.addServer({
+    MATCH_QUEUES: { solo: { teams: 1, team_size: 1, latency_ms: [60_000, 60_000], rules } },
+  })
+  const ann = cleanup.adopt(
+    await (await connect(url)).start('ann'),
+    async (session) => void (await session.exit()),
+  )
+  const match = await ann.play('solo')
+
+  const page = cleanup.use(await browser.newPage({ locale: 'en-US', viewport: { width: 375, height: 800 } }))
+  const failures = page.getByRole('region', { name: 'The rules failed' })
+  await page.goto(url)
+  await page.locator('.stats div', { hasText: /^Matches in play1\s*$/ }).waitFor()
+  expect(await failures.count()).toBe(0)
+
+  await expect(match.move(MARKUP + 'x'.repeat(500))).rejects.toMatchObject({ code: 'rules_failed' })
+  await failures.getByRole('button', { name: 'Show failures' }).click()
+  expect(await page.content()).not.toContain('no card')
+  await page.getByLabel('Operator token').fill((await own.run(['token', 'support', '--read'])).stdout.trim())
+  await page.keyboard.press('Enter')
+
+  async function expectFailure() {
+    for (const text of [`no card ${MARKUP}`, 'rules.mjs:2', 'move {"userId":"ann"'])
+      await failures.getByText(text).waitFor()
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(375)
+  }
+  await expectFailure()
+  await failures.getByRole('link').click()
+  await page.getByText('running, but the rules failed').waitFor()
+  await failures.getByText(`gamemesh matches debug ${match.id}`).waitFor()
+  await expectFailure()
+  await expectAccessible(page)
+})

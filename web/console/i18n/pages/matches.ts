@@ -21,6 +21,13 @@ export interface MatchesMessages {
   readonly endReason: Readonly<
     Record<'finished' | 'abandoned' | 'expired' | 'server_lost' | 'rules_failed', string>
   >
+  readonly timerFailed: string
+  readonly runningWithFailure: string
+  readonly failuresTitle: string
+  readonly failuresHint: string
+  readonly showFailures: string
+  readonly reproduce: string
+  readonly failureColumns: readonly string[]
   readonly team: (number: number) => string
   readonly left: string
   readonly epochColumns: readonly string[]
@@ -118,6 +125,14 @@ export const MATCHES_EN: MatchesMessages = {
     server_lost: 'ended: game server lost',
     rules_failed: 'ended: rules failed',
   },
+  timerFailed: 'paused: rules failed on the timer',
+  runningWithFailure: 'running, but the rules failed',
+  failuresTitle: 'The rules failed',
+  failuresHint:
+    'Each bug of the last 24 hours is listed once, and may affect more matches. Open its match to reproduce it.',
+  showFailures: 'Show failures',
+  reproduce: 'Reproduce it in your game’s folder',
+  failureColumns: ['Time', 'Source', 'Message', 'Event'],
   team: (number) => `Team ${number}`,
   left: '(left)',
   epochColumns: ['Epoch', 'Region', 'Started', 'Game server'],
@@ -224,6 +239,14 @@ export const MATCHES_RU: MatchesMessages = {
     server_lost: 'завершён: отказал игровой сервер',
     rules_failed: 'завершён: ошибка в правилах',
   },
+  timerFailed: 'приостановлен: ошибка в правилах при срабатывании таймера',
+  runningWithFailure: 'идёт, но в правилах произошла ошибка',
+  failuresTitle: 'Ошибки в правилах',
+  failuresHint:
+    'Каждая ошибка за последние сутки показана один раз и может затрагивать другие матчи. Откройте матч, чтобы воспроизвести её.',
+  showFailures: 'Показать ошибки',
+  reproduce: 'Как воспроизвести в папке игры',
+  failureColumns: ['Время', 'Строка', 'Сообщение', 'Событие'],
   team: (number) => `Команда ${number}`,
   left: '(вышел)',
   epochColumns: ['Эпоха', 'Регион', 'Начало', 'Игровой сервер'],

@@ -17,6 +17,7 @@ export interface OverviewMessages {
   readonly stats: {
     readonly sessionsLost: string
     readonly connectedPlayers: string
+    readonly matchesInPlay: string
     readonly unacknowledged: string
     readonly checked: (total: string) => string
     readonly outOf: (total: string) => string
@@ -55,6 +56,7 @@ export const OVERVIEW_EN: OverviewMessages = {
   stats: {
     sessionsLost: 'Sessions lost',
     connectedPlayers: 'Connected players',
+    matchesInPlay: 'Matches in play',
     checked: (total) => `of ${total} checked`,
     unacknowledged: 'Unacknowledged scores',
     outOf: (total) => `of ${total}`,
@@ -93,6 +95,7 @@ export const OVERVIEW_RU: OverviewMessages = {
   stats: {
     sessionsLost: 'Потеряно сессий',
     connectedPlayers: 'Игроков онлайн',
+    matchesInPlay: 'Идёт матчей',
     checked: (total) => `проверено: ${total}`,
     unacknowledged: 'Неподтверждённые очки',
     outOf: (total) => `из ${total}`,
