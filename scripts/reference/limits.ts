@@ -269,7 +269,7 @@ const SUBJECTS: readonly Subject[] = [
       ],
       ['Length of an array in an array method', '300,000 elements', 'The method throws.'],
       [
-        '`console` output of a queue',
+        '`console` output of a queue in production',
         `${MAX_OUTPUT_LINES} lines in 10 seconds`,
         'Further lines are not logged.',
       ],

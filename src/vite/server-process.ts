@@ -28,12 +28,16 @@ export interface ServerProcess {
 
 /** Runs the project's `server.ts` on a free port. */
 export function spawnServer({ root, host, onMessage, onLine, onExit }: ServerProcessOptions): ServerProcess {
-  const child = spawn(process.execPath, [...INSPECT_ARGS, ...REGISTER_ARGS, '--import', PRELOAD, 'server.ts'], {
-    cwd: root,
-    env: { ...readEnvironment(root).environment, HOST: host, PORT: '0', GAME_DIR: '' },
-    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-    windowsHide: true,
-  })
+  const child = spawn(
+    process.execPath,
+    [...INSPECT_ARGS, ...REGISTER_ARGS, '--import', PRELOAD, 'server.ts'],
+    {
+      cwd: root,
+      env: { ...readEnvironment(root).environment, HOST: host, PORT: '0', GAME_DIR: '' },
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      windowsHide: true,
+    },
+  )
   child.on('message', onMessage)
 
   for (const stream of [child.stdout, child.stderr]) {

@@ -1,11 +1,10 @@
 import type { ChildProcess } from 'node:child_process'
-import { extname } from 'node:path'
+import { extname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 
+const REGISTER = join(import.meta.dirname, `../../backend/rules-vm/register${extname(import.meta.filename)}`)
 /** Node's arguments for running a studio's program with `gamemesh/register`. */
-export const REGISTER_ARGS = [
-  '--import',
-  new URL(`../../backend/rules-vm/register${extname(import.meta.filename)}`, import.meta.url).href,
-]
+export const REGISTER_ARGS = ['--import', pathToFileURL(REGISTER).href]
 
 /**
  * Requests a graceful shutdown of a `gamemesh` process by closing its IPC channel (see `stopWithParent`). SIGTERM would
