@@ -51,6 +51,8 @@ export function MatchDetails({ id, title }: { readonly id: string; readonly titl
   const load = () => callApi<Match>('GET', path + query)
   const { data: match, error } = usePolling(path, load, DEFAULT_INTERVAL_MS, query + token.value)
   const { failures } = useRulesFailures(id)
+  // A match whose `start` failed was never stored.
+  if (!match && failures.length > 0) return <MatchFailures id={id} failures={failures} />
   if (!match) return <LoadError error={error} />
 
   const {

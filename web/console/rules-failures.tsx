@@ -6,7 +6,7 @@ import { usePolling } from './polling.ts'
 import { withQuery } from './route.ts'
 import { LoadError, ShortId, Table } from './table.tsx'
 
-const INTERVAL_MS = 5_000
+const INTERVAL_MS = 15_000
 const NO_FAILURES: FailureList = { failures: [], unresponsive_servers: [] }
 
 const labels = strings.matches

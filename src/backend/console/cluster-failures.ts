@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import type { ReportDiscard } from '../../base/discards.ts'
-import { DeadlineExceededError } from '../../base/errors.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import { Semaphore } from '../../base/semaphore.ts'
 import { entryList, readEntries, readValue } from '../../platform/tolerant-reader.ts'
@@ -10,7 +9,7 @@ import { type FailureList, type RulesFailure, rulesFailure } from '../schemas/ru
 
 /** A call can exceed the 32 KiB of a mesh message, so it is sent in parts. A character takes up to 3 bytes. */
 const PART_LENGTH = 10_000
-/** Matches need the mesh too, and it limits the number of queries in flight. */
+/** Leaves most of the mesh's query slots for matches. */
 const MAX_QUERIES = 50
 const KIND = 'rules_failures'
 
@@ -23,12 +22,11 @@ const failuresResponse = z.object({ failures: entryList, part: z.string().option
 
 export interface ClusterFailuresDeps {
   readonly own: RecentFailures
-  readonly hasRules: boolean
   readonly mesh: Pick<Mesh, 'queryFailures'>
   readonly reportDiscard: ReportDiscard
 }
 
-/** Reaches the `RecentFailures` of every server, including this one. It caches nothing, so an erasure misses no copy. */
+/** Queries the `RecentFailures` of every server, including this one. It caches nothing, so an erasure misses no copy. */
 export class ClusterFailures {
   readonly #deps: ClusterFailuresDeps
   readonly #slots = new Semaphore(MAX_QUERIES)
@@ -80,11 +78,10 @@ export class ClusterFailures {
     }
   }
 
-  /** Throws unless every live server confirms, so that the caller repeats the erasure. */
+  /** A half-dead server must not block every erasure, so this does not need its response. Its failures expire within a day. */
   async erase(userId: string, deadline: Deadline): Promise<void> {
-    if (!this.#deps.hasRules) return
-    const { silent } = await this.#query({ type: 'erase', userId }, deadline)
-    if (silent.length > 0) throw new DeadlineExceededError(`${silent.join(', ')} did not confirm the erasure`)
+    this.#deps.own.erase(userId)
+    await this.#query({ type: 'erase', userId }, deadline)
   }
 
   #query(request: z.infer<typeof failuresRequest>, deadline: Deadline, to?: string) {

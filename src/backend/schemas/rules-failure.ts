@@ -13,8 +13,8 @@ export const rulesFailure = z.object({
   match_id: z.guid(),
   queue: z.string(),
   failed_at: timestamp,
-  event: z.string().describe("The event's type, `view` or `spectate`, followed by the start of its fields."),
-  message: z.string().describe('The start of the error message.'),
+  event: z.string().describe("The event's type, `view` or `spectate`, followed by its truncated fields."),
+  message: z.string().describe('The truncated error message.'),
   source: z.string().optional().describe('The file and line. Absent for a timeout or an invalid result.'),
 })
 export type RulesFailure = z.infer<typeof rulesFailure>

@@ -81,10 +81,9 @@ export function composeConsole(
     feeds.log.relocated(from, to, count)
     observer.sessionsRelocated()
   })
-  const hasRules = matchmaking.queues.values().some(({ rules }) => rules)
   return {
     feeds,
-    failures: new ClusterFailures({ own: recentFailures, hasRules, mesh: discovery, reportDiscard }),
+    failures: new ClusterFailures({ own: recentFailures, mesh: discovery, reportDiscard }),
     stats,
     start(): void {
       feeds.start()

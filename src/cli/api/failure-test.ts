@@ -1,6 +1,5 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { relative } from 'node:path'
-import { inspect } from 'node:util'
 import { failedCall, failureList, type RulesFailure } from '../../backend/schemas/rules-failure.ts'
 import { errorMessage } from '../../base/errors.ts'
 import { isDeeperThan, parseWithEscapedKeys, tryParseJson } from '../../base/exact-json.ts'
@@ -8,9 +7,9 @@ import { UsageError } from '../flags.ts'
 import { CommandError, printable, printNotice } from '../terminal.ts'
 import { callApi, type Target } from './http.ts'
 
-/** `inspect` abbreviates a value that overflows its stack. */
+/** A much deeper literal would overflow the parser's stack. */
 const MAX_DEPTH = 100
-const HEADER = `// This file has a match's hidden state and its players' data. Review it before you share or commit it.
+const HEADER = `// This file has a match's hidden state, its next random numbers and its players' data. Review it before you share or commit it.
 import { test } from 'node:test'
 import { replayCall } from 'gamemesh/testing'
 `
@@ -56,6 +55,6 @@ function findRules(queue: string): string {
 /** Everything from a server enters the file through here. Unlike JSON pasted into code, it keeps `__proto__` an ordinary key. */
 export function toLiteral(value: unknown): string {
   if (isDeeperThan(value, MAX_DEPTH)) return `JSON.parse(${toLiteral(JSON.stringify(value))})`
-  const code = inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: 100 })
+  const code = JSON.stringify(value, null, 2).replace(/^( *)"__proto__":/gm, '$1["__proto__"]:')
   return code.split('\n').map(printable).join('\n  ')
 }

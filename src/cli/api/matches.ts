@@ -228,7 +228,7 @@ function describeMatch(match: Match): string[] {
 
 function describeRules(match: Match): string {
   if (match.timer_failed) return ', paused because the rules failed on the timer'
-  return match.rules_failures?.length ? ', the rules failed' : ''
+  return match.rules_failures?.length ? ', but the rules failed' : ''
 }
 
 function failureRows({ failed_at: failedAt, event, message, source }: RulesFailure): string[][] {
@@ -254,8 +254,7 @@ const show = matchCommand(
   "Shows a match's members, turn, summary, pending task, epochs and result, and where its rules failed.",
   async (target, path) => {
     const match = await callApi(target, { path }, matchView)
-    if (!target.token) return match
-    // A game server's token can read a match but not its failures, and an older server does not list them.
+    // Only an operator can read the failures, and an older server does not list them.
     const failures = await listFailures(target, match.match_id).catch((error: unknown) =>
       printNotice(`cannot check whether the rules failed: ${errorMessage(error)}`),
     )
@@ -279,7 +278,7 @@ const debug = subcommand(DEBUG, async ({ flags, args: [input = ''] }) => {
   const failures = await listFailures(target, id)
   if (!failures[0])
     throw new CommandError(
-      "no reachable server has a failure of this match; servers keep only a few matches for each bug, so choose one from the console's overview",
+      "no reachable server has a failure of this match; servers keep only recent failures, so choose one from the console's overview",
       EXIT_NOT_FOUND,
     )
 

@@ -148,7 +148,7 @@ it('[FAIL-1, FAIL-2] counts the matches in play, and leads an operator from the 
   writeFileSync(
     rules,
     `export const view = () => null
-    export function reduce(state, { move }) { if (move) throw new Error('no card ' + move); return { state: 1 } }`,
+    export function reduce(state, { move }, { players }) { if (move || players[0].data) throw new Error('no card ' + move); return { state: 1 } }`,
   )
   const { url } = await own.addServer({
     MATCH_QUEUES: { solo: { teams: 1, team_size: 1, latency_ms: [60_000, 60_000], rules } },
@@ -182,4 +182,11 @@ it('[FAIL-1, FAIL-2] counts the matches in play, and leads an operator from the 
   await failures.getByText(`gamemesh matches debug ${match.id}`).waitFor()
   await expectFailure()
   await expectAccessible(page)
+
+  // A match whose start fails has no row to show.
+  const bob = cleanup.use(await (await connect(url)).start('bob'))
+  bob.play('solo', { data: 'bad deck' }).catch(() => {})
+  await page.getByRole('link', { name: 'Overview' }).click()
+  await failures.getByRole('row', { name: 'no card undefined' }).getByRole('link').click()
+  await failures.getByText('gamemesh matches debug').waitFor()
 })

@@ -166,7 +166,6 @@ export class FakeDeps {
       version: '0.0.0',
       failures: new ClusterFailures({
         own: matches.recentFailures,
-        hasRules: false,
         mesh: { queryFailures: async () => ({ responses: new Map(), silent: [] }) },
         reportDiscard: () => {},
       }),

@@ -485,5 +485,5 @@ function clusterFailures(runtime: Runtime, response = '{}') {
     queryFailures: async () => ({ responses: new Map([['peer', tryParseJson(response)]]), silent: [] }),
   }
   const reportDiscard = jest.fn()
-  return { failures: new ClusterFailures({ own, hasRules: true, mesh, reportDiscard }), reportDiscard }
+  return { failures: new ClusterFailures({ own, mesh, reportDiscard }), reportDiscard }
 }

@@ -26,7 +26,7 @@ export function rulesFailuresRouter(failures: ClusterFailures, { allow }: Middle
       const { match_id: matchId, bug_id: bugId } = validate(failureParams, req.params)
       const json = await failures.read(matchId, bugId, res.locals.context.deadline)
       if (!json)
-        throw new RequestRejectedError('match_not_found', 'No server has this failure. List them again.')
+        throw new RequestRejectedError('match_not_found', "This failure is no longer in any server's memory.")
       res.json({ call_json: json })
     })
     .all(methodNotAllowed)

@@ -1,4 +1,3 @@
-import { BoundedMap } from '../../../base/bounded-map.ts'
 import { errorMessage } from '../../../base/errors.ts'
 import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
 import { fnv1a } from '../../../base/rng.ts'
@@ -13,16 +12,16 @@ import { reduceCall } from './reduce.ts'
 import type { RulesEvent } from './rules.ts'
 
 /** One summary of each bug must fit in a mesh message. */
-export const MAX_BUGS = 20
-const MAX_MATCHES_PER_BUG = 5
+export const MAX_LISTED_BUGS = 20
+export const MAX_FAILURES = 500
 const KEEP_MS = 24 * 3_600_000
 const MAX_DRAWS = 10_000
 /** Only a call that throws reports how many numbers it drew. */
-const ASSUMED_DRAWS = 1_000
+const DEFAULT_DRAW_COUNT = 1_000
 
 const SOURCE_LINE = /[^\s(]+:\d+(?=\)?$)/gm
 /** An invalid result has no source line, so the start of Gamemesh's own message identifies the bug. */
-const INVALID_PART = /^(reduce|timerAtMs|"turn"|"to"|the (state|result|summary|task|rules ran))/
+const VALIDATION_ERROR_PREFIX = /^(reduce|timerAtMs|"turn"|"to"|the (state|result|summary|task|rules ran))/
 
 /** An event of `reduce`, or a call of `view` or `spectate`. */
 export type RulesStep =
@@ -44,9 +43,10 @@ export interface RecentFailure {
   callJson?: string
 }
 
-/** Keeps a few failed calls of each bug in memory, so that a frequent bug cannot evict a rare one. */
+/** Keeps the first failed call of each bug in each match, in memory. */
 export class RecentFailures {
-  readonly #byBug = new BoundedMap<string, RecentFailure[]>(MAX_BUGS)
+  /** Oldest first. */
+  #failures: RecentFailure[] = []
   readonly #queues: MatchConfigs
   readonly #runtime: Pick<Runtime, 'wallNowMs'>
 
@@ -59,29 +59,35 @@ export class RecentFailures {
 
   add(match: Match, step: RulesStep, error: unknown): void {
     const message = errorMessage(error)
-    const { rulesStack = '', drawCount = ASSUMED_DRAWS } = error instanceof RulesFailedError ? error : {}
-    // A player can vary a message, but not these lines. The caller's line separates bugs that share an `assert` helper.
-    const [source, caller] = rulesStack.match(SOURCE_LINE) ?? []
+    const { rulesStack = '', drawCount = DEFAULT_DRAW_COUNT } = error instanceof RulesFailedError ? error : {}
+    // The studio's top two stack frames identify a bug, because a player can vary the message.
+    const [source, caller] =
+      rulesStack.match(SOURCE_LINE)?.filter((line) => !line.includes('node_modules')) ?? []
     const digest = this.#queues.get(match.queue)?.rules?.digest
     const bugId = String(
-      fnv1a(`${digest} ${step.type} ${source ?? INVALID_PART.exec(message)?.[0]} ${caller}`),
+      fnv1a(`${digest} ${step.type} ${source ?? VALIDATION_ERROR_PREFIX.exec(message)?.[0]} ${caller}`),
     )
 
-    const kept = this.#byBug.get(bugId) ?? []
-    this.#byBug.setAsNewest(bugId, kept)
-    if (kept.some((failure) => failure.match.matchId === match.matchId)) return
+    if (this.#failures.some((kept) => kept.bugId === bugId && kept.match.matchId === match.matchId)) return
+    this.#failures.push({ bugId, match, step, message, source, drawCount, atMs: this.#runtime.wallNowMs() })
+    if (this.#failures.length <= MAX_FAILURES) return
 
-    // The first match stays, so that even during a flood, an operator has time to fetch the call that the console lists.
-    if (kept.length === MAX_MATCHES_PER_BUG) kept.splice(1, 1)
-    kept.push({ bugId, match, step, message, source, drawCount, atMs: this.#runtime.wallNowMs() })
+    // The most frequent bug makes room, so a flood evicts only itself. Its first match stays, because the console links to it.
+    const [first, second = first] = groupByBug(this.#failures).reduce((a, b) => (b.length > a.length ? b : a))
+    this.#drop((failure) => failure === second)
   }
 
-  /** Returns the first failure of each bug, in one match or in any. The servers' statistics call this every few seconds. */
+  /** Returns the first failure of each bug, optionally in one match. The statistics call this often, which expires old failures. */
   list(matchId?: string): RecentFailure[] {
-    this.#drop(({ atMs }) => this.#runtime.wallNowMs() - atMs > KEEP_MS)
-    return [...this.#byBug.values()].flatMap(
-      (kept) => kept.find(({ match }) => matchId === undefined || match.matchId === matchId) ?? [],
-    )
+    const oldestMs = this.#runtime.wallNowMs() - KEEP_MS
+    this.#drop(({ atMs }) => atMs < oldestMs)
+    const failures = this.#failures.filter(({ match }) => matchId === undefined || match.matchId === matchId)
+    const bugs = groupByBug(failures).flatMap(([first]) => first ?? [])
+
+    // Distinct lines come first, so that a broken helper with many callers cannot fill the list.
+    const byLine = Map.groupBy(bugs, ({ source }) => source)
+    const rank = (bug: RecentFailure) => byLine.get(bug.source)?.indexOf(bug) ?? 0
+    return bugs.sort((a, b) => rank(a) - rank(b)).slice(0, MAX_LISTED_BUGS)
   }
 
   erase(userId: string): void {
@@ -89,12 +95,12 @@ export class RecentFailures {
   }
 
   #drop(shouldDrop: (failure: RecentFailure) => boolean): void {
-    for (const [bugId, failures] of this.#byBug) {
-      const kept = failures.filter((failure) => !shouldDrop(failure))
-      if (kept.length > 0) this.#byBug.set(bugId, kept)
-      else this.#byBug.delete(bugId)
-    }
+    this.#failures = this.#failures.filter((failure) => !shouldDrop(failure))
   }
+}
+
+function groupByBug(failures: readonly RecentFailure[]): RecentFailure[][] {
+  return [...Map.groupBy(failures, ({ bugId }) => bugId).values()]
 }
 
 /** Returns the argument of `replayCall`. It has this event's random numbers, because the secret would reveal all later ones. */

@@ -43,7 +43,7 @@ export interface Mesh {
    * member does not respond.
    */
   queryStats(name: string, request: object): Promise<unknown>
-  /** Queries one member, or every live one. An older version that lacks this query is in neither part of the result. */
+  /** Queries one member, or every live one. Servers without this query are omitted. */
   queryFailures(
     request: object,
     to?: string,

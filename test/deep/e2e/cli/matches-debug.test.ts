@@ -109,7 +109,7 @@ it('[FAIL-3] writes a test for each bug after the match has moved on and ended, 
   expect((await post('leave')).body.status).toBe('ended')
 
   const { code, calls } = await debug(id)
-  expect(code).toContain("replayCall('rules.mjs', {")
+  expect(code).toContain('replayCall("rules.mjs", {')
   expect(calls).toMatchObject([
     { event: { type: 'spectate' }, state: { count: 2 } },
     { event: { move: 'bad' }, state: { count: 1 }, random: { length: 2 } },
@@ -123,7 +123,7 @@ it('[FAIL-3] writes a test for each bug after the match has moved on and ended, 
 it('[FAIL-1] matches show prints the event, the message and the line', async () => {
   const [moved, paused] = [await play('bob', 'move', 'e4'), await play('cat', 'timer')]
   expect((await run('show', moved.id)).stdout).toMatch(
-    /running, the rules failed\nFailed: .* on move {"userId":"bob","move":"e4"}\nError: +\[.*\] \(rules.mjs:1\)\n/,
+    /running, but the rules failed\nFailed: .* on move {"userId":"bob","move":"e4"}\nError: +\[.*\] \(rules.mjs:1\)\n/,
   )
   expect((await run('show', paused.id)).stdout).toContain('paused because the rules failed on the timer')
 })
@@ -161,6 +161,8 @@ it('[FAIL-7] a move cannot inject code or terminal escapes', async () => {
     '*/\n\u2028boom\r',
     '\\\u202e\u001b[2J\u009b',
     '$&',
+    '\'"',
+    '\u2028"__proto__":',
   ]
   const move = { texts, ...Object.fromEntries(texts.map((text) => [text, text.repeat(9)])) }
   const { id } = await play("');boom('", 'move', move)

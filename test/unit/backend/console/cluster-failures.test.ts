@@ -4,7 +4,12 @@ import { voidMissingMatch } from '#src/backend/matches/life-cycle.ts'
 import type { RulesMatch } from '#src/backend/matches/match.ts'
 import { describeThrown } from '#src/backend/matches/rules/calls.ts'
 import { RulesFailedError } from '#src/backend/matches/rules/queue-rules.ts'
-import { MAX_BUGS, RecentFailures, serializeCall } from '#src/backend/matches/rules/recent-failures.ts'
+import {
+  MAX_FAILURES,
+  MAX_LISTED_BUGS,
+  RecentFailures,
+  serializeCall,
+} from '#src/backend/matches/rules/recent-failures.ts'
 import { MAX_VALUE_BYTES } from '#src/mesh/wire/limits.ts'
 import { createCluster } from '#support/backend/match-cluster.ts'
 import { directRules } from '#support/direct-rules.ts'
@@ -19,7 +24,6 @@ function createServer(peers: Record<string, unknown> = {}, silent: string[] = []
   })
   const cluster: ClusterFailures = new ClusterFailures({
     own,
-    hasRules: true,
     mesh: { queryFailures },
     reportDiscard() {},
   })
@@ -40,7 +44,7 @@ function createServer(peers: Record<string, unknown> = {}, silent: string[] = []
 it('[FAIL-4] a flood with varying messages evicts neither another bug nor its own first match', () => {
   const { own, fail } = createServer()
   const rare = [fail('a', 'assert.ts:1', 'rules.ts:5'), fail('the summary is 300 bytes')]
-  const flood = Array.from({ length: 100 }, (_, guest) => {
+  const flood = Array.from({ length: MAX_FAILURES }, (_, guest) => {
     fail(`the state is ${guest} bytes`)
     fail(`${guest} is a thrown string`)
     return fail(`no card ${guest}`, 'assert.ts:1', 'rules.ts:9')
@@ -50,7 +54,20 @@ it('[FAIL-4] a flood with varying messages evicts neither another bug nor its ow
   expect([...rare, ...flood].filter((id) => own.list(id).length > 0)).toEqual([
     ...rare,
     flood[0],
-    ...flood.slice(-4),
+    // The three frequent bugs share the rest of the room.
+    ...flood.slice(1 - (MAX_FAILURES - rare.length) / 3),
+  ])
+})
+
+it('[FAIL-4] a helper that fails for many callers hides neither an earlier nor a later bug', () => {
+  const { own, fail } = createServer()
+  fail('earlier', 'node_modules/cards/deck.js:1', 'node_modules/cards/deck.js:9', 'rules.ts:1')
+  for (let line = 10; line < 60; line++) fail('flood', 'helper.ts:1', `rules.ts:${line}`)
+  fail('later', 'node_modules/cards/deck.js:1', 'node_modules/cards/deck.js:9', 'rules.ts:2')
+
+  expect(own.list().filter(({ message }) => message !== 'flood')).toMatchObject([
+    { source: 'rules.ts:1' },
+    { source: 'rules.ts:2' },
   ])
 })
 
@@ -60,24 +77,24 @@ it('[FAIL-4] a move cannot forge a source line', () => {
     expect(describeThrown(thrown).stack).not.toContain('1:99')
 })
 
-it('[FAIL-4] keeps 20 bugs for a day, and their longest summaries fit in a mesh message', async () => {
+it('[FAIL-4] lists 20 bugs for a day, and their longest summaries fit in a mesh message', async () => {
   const { own, cluster, fail, advance } = createServer()
   for (let line = 0; line < 50; line++) fail('界'.repeat(600), `${'界'.repeat(200)}.ts:${line}`)
-  expect(own.list()).toHaveLength(MAX_BUGS)
+  expect(own.list()).toHaveLength(MAX_LISTED_BUGS)
   expect(Buffer.byteLength(JSON.stringify(cluster.respond({ type: 'list' })))).toBeLessThan(MAX_VALUE_BYTES)
 
   await advance(24 * 3_600_000 + 1)
   expect(own.list()).toEqual([])
 })
 
-it('[FAIL-3, FAIL-6] a silent or unreadable server hides no other failure, but leaves an erasure incomplete', async () => {
+it('[FAIL-3, FAIL-6] a silent or unreadable server hides no other failure, and does not block an erasure', async () => {
   const { cluster, fail, deadline } = createServer({ newer: { failures: [7] }, damaged: null }, ['frozen'])
   const id = fail('a bug', 'rules.ts:1')
 
   const list = await cluster.list(id, deadline)
   expect(list).toMatchObject({ failures: [{ message: 'a bug' }], unresponsive_servers: ['frozen'] })
   expect(await cluster.read(id, list.failures[0]?.bug_id ?? '', deadline)).toContain('a bug')
-  await expect(cluster.erase('ann', deadline)).rejects.toThrow('frozen did not confirm')
+  await expect(cluster.erase('ann', deadline)).resolves.toBeUndefined()
 })
 
 it('[FAIL-4, FAIL-5] a failure writes nothing, logs no state or move, and does not reveal the secret', async () => {
