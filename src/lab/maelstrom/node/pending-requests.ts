@@ -1,5 +1,5 @@
 import { ERROR_CODE, errorName } from '../protocol/errors.ts'
-import type { Body, Envelope } from '../protocol/messages.ts'
+import type { Body } from '../protocol/messages.ts'
 
 import type { NodeHost } from './node-port.ts'
 
@@ -21,9 +21,7 @@ export type RpcResult =
   | { readonly ok: false; readonly code: number; readonly text: string }
 
 interface Pending {
-  readonly message: Envelope
-  readonly timeoutMs: number
-  attemptsLeft: number
+  readonly dest: string
   readonly done: (result: RpcResult) => void
   cancelTimeout: () => void
 }
@@ -50,27 +48,24 @@ export class PendingRequests {
       return
     }
     const id = ++this.#lastId
-    const message = { src, dest, body: { ...request, msg_id: id } }
-    const pending = { message, timeoutMs, attemptsLeft: attempts, done, cancelTimeout: () => {} }
+    const pending = { dest, done, cancelTimeout: () => {} }
     this.#pending.set(id, pending)
-    this.#attempt(id, pending)
-  }
-
-  #attempt(id: number, pending: Pending): void {
-    pending.attemptsLeft -= 1
-    this.#host.send(pending.message)
-    pending.cancelTimeout = this.#host.after(pending.timeoutMs, () => {
-      if (pending.attemptsLeft > 0) return this.#attempt(id, pending)
-      this.#pending.delete(id)
-      pending.done({ ok: false, code: ERROR_CODE.timeout, text: `${pending.message.dest} did not reply` })
-    })
+    const attempt = (number: number) => {
+      this.#host.send({ src, dest, body: { ...request, msg_id: id } })
+      pending.cancelTimeout = this.#host.after(timeoutMs, () => {
+        if (number < attempts) return attempt(number + 1)
+        this.#pending.delete(id)
+        done({ ok: false, code: ERROR_CODE.timeout, text: `${dest} did not reply` })
+      })
+    }
+    attempt(1)
   }
 
   /** Completes the request that the reply belongs to. Replies that are late or match no request are dropped. */
   receiveReply(src: string, body: Body): void {
     const id = body.in_reply_to
     const pending = id === undefined ? undefined : this.#pending.get(id)
-    if (id === undefined || !pending || pending.message.dest !== src) return
+    if (id === undefined || !pending || pending.dest !== src) return
     this.#pending.delete(id)
     pending.cancelTimeout()
     pending.done(body.type === 'error' ? readError(body) : { ok: true, body })

@@ -31,13 +31,7 @@ function broadcast(options?: ReplicationOptions): NodeProgram {
     return {
       ...messages.handlers,
       topology: query(noFields, (_, call) => call.reply()),
-      broadcast: command(
-        (body) => ('message' in body ? { message: body['message'] } : undefined),
-        ({ message }, call) => {
-          messages.add(message)
-          call.reply()
-        },
-      ),
+      broadcast: messages.addFrom('message'),
       read: query(noFields, (_, call) => call.reply({ messages: messages.values })),
     }
   })
@@ -48,13 +42,7 @@ export const gSet = nodeProgram((context) => {
   const elements = replicatedSet(context, { periodMs: 396 })
   return {
     ...elements.handlers,
-    add: command(
-      (body) => ('element' in body ? { element: body['element'] } : undefined),
-      ({ element }, call) => {
-        elements.add(element)
-        call.reply()
-      },
-    ),
+    add: elements.addFrom('element'),
     read: query(noFields, (_, call) => call.reply({ value: elements.values })),
   }
 })
@@ -74,9 +62,15 @@ function replicatedSet(context: NodeContext, options?: ReplicationOptions) {
     options && new EntryReplicator(context, options, { deliver: (entries) => entries.forEach(insert) })
   return {
     values,
-    add: (value: unknown) => {
-      if (insert(value)) replicator?.publish(value)
-    },
+    /** Creates a handler that adds the value in a request's `field`. */
+    addFrom: (field: string) =>
+      command(
+        (body) => (field in body ? { value: body[field] } : undefined),
+        ({ value }, call) => {
+          if (insert(value)) replicator?.publish(value)
+          call.reply()
+        },
+      ),
     handlers: replicator?.handlers ?? {},
   }
 }

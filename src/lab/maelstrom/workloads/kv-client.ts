@@ -3,8 +3,6 @@ import type { RpcResult } from '../node/pending-requests.ts'
 import type { Body } from '../protocol/messages.ts'
 import { ERROR_CODE } from '../protocol/errors.ts'
 
-const TIMEOUT_MS = 1000
-
 export interface ReadResult {
   /** Undefined if the key does not exist or the read failed. */
   readonly value: unknown
@@ -39,6 +37,6 @@ export class KvClient {
   }
 
   #request(body: Body, done: (result: RpcResult) => void): void {
-    this.#context.request(this.#service, body, { timeoutMs: TIMEOUT_MS }, done)
+    this.#context.request(this.#service, body, {}, done)
   }
 }

@@ -11,7 +11,6 @@ interface Edge {
  */
 export class DependencyGraph {
   readonly #edges: Edge[][]
-  #count = 0
 
   constructor(size: number) {
     this.#edges = Array.from({ length: size }, () => [])
@@ -19,14 +18,13 @@ export class DependencyGraph {
 
   /** The number of edges, excluding `realtime` edges. */
   get dataEdgeCount(): number {
-    return this.#count
+    return this.#edges.flat().filter(({ kind }) => kind !== 'realtime').length
   }
 
   add(from: number, to: number, kind: EdgeKind): void {
     const edges = this.#edges[from]
     if (!edges || from === to || edges.some((edge) => edge.to === to && edge.kind === kind)) return
     edges.push({ to, kind })
-    if (kind !== 'realtime') this.#count += 1
   }
 
   #edgesOf(from: number, kinds: readonly EdgeKind[]): readonly Edge[] {
@@ -51,14 +49,10 @@ export class DependencyGraph {
 
   #reaches(from: number, to: number, kinds: readonly EdgeKind[], group: ReadonlySet<number>): boolean {
     const seen = new Set([from])
-    const waiting = [from]
-    for (let at = waiting.pop(); at !== undefined; at = waiting.pop()) {
+    // Iterating over a set also visits the elements that are added in the meantime.
+    for (const at of seen) {
       if (at === to) return true
-      for (const edge of this.#edgesOf(at, kinds)) {
-        if (seen.has(edge.to) || !group.has(edge.to)) continue
-        seen.add(edge.to)
-        waiting.push(edge.to)
-      }
+      for (const edge of this.#edgesOf(at, kinds)) if (group.has(edge.to)) seen.add(edge.to)
     }
     return false
   }
@@ -85,12 +79,8 @@ export class DependencyGraph {
     }
     const leave = (node: number) => {
       if (low[node] !== index[node]) return
-      const group: number[] = []
-      for (let member = stack.pop(); member !== undefined; member = stack.pop()) {
-        onStack[member] = 0
-        group.push(member)
-        if (member === node) break
-      }
+      const group = stack.splice(stack.lastIndexOf(node))
+      for (const member of group) onStack[member] = 0
       if (group.length > 1) groups.push(group.toSorted((a, b) => a - b))
     }
     for (let root = 0; root < size; root++) {

@@ -73,24 +73,16 @@ function formatAnomaly({ key, what }: KafkaAnomaly): string {
   return fields.map(([name, value]) => `${name} ${shortValue(value)}`).join(', ')
 }
 
-function offsetAnomalies({ key, messagesAt, offsetsByMessage, sendByMessage }: KeyLog): KafkaAnomaly[] {
-  const inconsistent = [...messagesAt].flatMap(([offset, messages]): KafkaAnomaly[] =>
-    messages.size > 1
-      ? [{ type: 'inconsistent-offsets', key, what: { offset, messages: [...messages.values()] } }]
-      : [],
-  )
-  const duplicate = [...offsetsByMessage].flatMap(([id, offsets]): KafkaAnomaly[] =>
-    offsets.size > 1
-      ? [
-          {
-            type: 'duplicate',
-            key,
-            what: { message: sendByMessage.get(id)?.msg ?? id, offsets: [...offsets] },
-          },
-        ]
-      : [],
-  )
-  return [...inconsistent, ...duplicate]
+function* offsetAnomalies(log: KeyLog): Generator<KafkaAnomaly> {
+  const { key } = log
+  for (const [offset, messages] of log.messagesAt) {
+    if (messages.size > 1)
+      yield { type: 'inconsistent-offsets', key, what: { offset, messages: [...messages.values()] } }
+  }
+  for (const [id, offsets] of log.offsetsByMessage) {
+    const message = log.sendByMessage.get(id)?.msg ?? id
+    if (offsets.size > 1) yield { type: 'duplicate', key, what: { message, offsets: [...offsets] } }
+  }
 }
 
 /** Finds messages that appeared in a poll but had not been sent. */

@@ -89,13 +89,13 @@ interface ElementTimes {
   readonly value: Json
   readonly addInvoked: Moment
   /** When a client first knew that the element existed, because its add completed or a read returned it. */
-  known: Moment | undefined
+  known?: Moment | undefined
   /**
    * `lastPresent` is the start of the last read that returned the element. `lastAbsent` is the start of the last read
    * that missed it. A read is ignored if it completed before the add started.
    */
-  lastPresent: Moment | undefined
-  lastAbsent: Moment | undefined
+  lastPresent?: Moment
+  lastAbsent?: Moment
   /** The index of the last read that returned the element. */
   shownBy: number
 }
@@ -141,12 +141,9 @@ function addedElements(history: History<SetOperation>): Map<string, ElementTimes
     if (operation.f === 'read') continue
     const { value, outcome, completedMs, completedOrder, invokedMs, invokedOrder } = operation
     const known = outcome === 'ok' ? { atMs: completedMs, order: completedOrder } : undefined
-    const element = byKey.get(canonical(value)) ?? {
+    const element: ElementTimes = byKey.get(canonical(value)) ?? {
       value,
       addInvoked: { atMs: invokedMs, order: invokedOrder },
-      known: undefined,
-      lastPresent: undefined,
-      lastAbsent: undefined,
       shownBy: 0,
     }
     element.known = earliest(element.known, known)

@@ -49,13 +49,9 @@ export function checkUniqueIds(history: History<GenerateOperation>) {
 }
 
 function findRange(ids: readonly Json[]): readonly [Json, Json] | null {
-  const [first, ...others] = ids
-  if (first === undefined) return null
-  let [lowest, highest] = [first, first]
-  for (const id of others) {
-    if (isBefore(id, lowest)) lowest = id
-    if (isBefore(highest, id)) highest = id
-  }
+  if (ids.length === 0) return null
+  const lowest = ids.reduce((low, id) => (isBefore(id, low) ? id : low))
+  const highest = ids.reduce((high, id) => (isBefore(high, id) ? id : high))
   return [lowest, highest]
 }
 

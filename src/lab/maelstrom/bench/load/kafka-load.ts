@@ -76,28 +76,19 @@ const POLL_EVERY_MS = 200
 const MAX_FINAL_MS = 10_000
 
 /** Starts a new client. The client polls from offset 0 until it has seen every acknowledged message. */
-function finalPolls({ acknowledged, keys }: KafkaClientState, nowMs: () => number): FinalGenerator {
+function* finalPolls({ acknowledged, keys }: KafkaClientState, nowMs: () => number): FinalGenerator {
   const seen = new Map<string, number>()
   const endMs = nowMs() + MAX_FINAL_MS
-  let step: 'crash' | 'assign' | 'poll' = 'crash'
-  return {
-    next(last) {
-      if (step === 'crash') {
-        step = 'assign'
-        return { invocation: { f: 'crash', value: null }, delayMs: 0 }
-      }
-      if (step === 'poll') {
-        const { msgs = {} } = (last?.outcome === 'ok' ? last.result : {}) as { readonly msgs?: PairsByKey }
-        raise(seen, highestOffsets(msgs))
-        const hasAll = [...acknowledged].every(([key, offset]) => (seen.get(key) ?? -1) >= offset)
-        if (hasAll || nowMs() > endMs) return undefined
-      }
-      // After an unknown outcome, the worker switches to a new client, which has no assigned keys yet.
-      if (step === 'assign' || last?.outcome === 'info') {
-        step = 'poll'
-        return { invocation: { f: 'assign', value: [...keys], fromStart: true }, delayMs: 0 }
-      }
-      return { invocation: { f: 'poll', value: {} }, delayMs: POLL_EVERY_MS }
-    },
+  const assignAll = () => ({ f: 'assign', value: [...keys], fromStart: true })
+  yield { f: 'crash', value: null }
+  let last = yield assignAll()
+  for (;;) {
+    const { msgs = {} } = (last.outcome === 'ok' ? last.result : {}) as { readonly msgs?: PairsByKey }
+    raise(seen, highestOffsets(msgs))
+    const hasAll = [...acknowledged].every(([key, offset]) => (seen.get(key) ?? -1) >= offset)
+    if (hasAll || nowMs() > endMs) return
+    // After an unknown outcome, the worker switches to a new client, which has no assigned keys yet.
+    if (last.outcome === 'info') last = yield assignAll()
+    else last = yield { f: 'poll', value: {}, delayMs: POLL_EVERY_MS }
   }
 }

@@ -45,15 +45,11 @@ export interface Connection {
 /** Performs one operation at a time. A client loses its state when it crashes. */
 export type Client = (invocation: Invocation, done: (completion: Completion) => void) => void
 
-/** Generates one client's final operations, which run after the network has healed. */
-export interface FinalGenerator {
-  /**
-   * Returns the next operation, given the completion of the previous one. Returns undefined when no operations remain.
-   */
-  next(
-    last: Completion | undefined,
-  ): { readonly invocation: Invocation; readonly delayMs: number } | undefined
-}
+/**
+ * Generates one client's final operations, which run after the network has healed. Each `yield` evaluates to the
+ * operation's completion.
+ */
+export type FinalGenerator = Generator<Invocation & { readonly delayMs?: number }, void, Completion>
 
 /** Reports the items that have become visible on a node. Probes run at short intervals alongside the load. */
 export type Probe = (connection: Connection, report: (item: string) => void, done: () => void) => void
@@ -104,8 +100,6 @@ export function singleRequests(
   }
 }
 
-export function finalRead(): FinalGenerator {
-  return {
-    next: (last) => (last ? undefined : { invocation: { f: 'read', value: null }, delayMs: 0 }),
-  }
+export function* finalRead(): FinalGenerator {
+  yield { f: 'read', value: null }
 }

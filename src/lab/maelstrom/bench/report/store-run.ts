@@ -1,4 +1,4 @@
-import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadPageRenderer } from '../../../../platform/http/web-files.ts'
 import { type Bounds, limitReports } from '../presets/metrics.ts'
@@ -36,20 +36,13 @@ export function storeRun(
  * its last line reports how many entries were omitted.
  */
 function writeLines(file: string, values: readonly unknown[], maxBytes: number): void {
-  const target = openSync(file, 'w')
+  writeFileSync(file, '')
   let bytes = 0
-  try {
-    for (let at = 0; at < values.length; at += LINES_PER_CHUNK) {
-      const chunk = values.slice(at, at + LINES_PER_CHUNK)
-      const text = chunk.map((value) => `${JSON.stringify(value)}\n`).join('')
-      bytes += Buffer.byteLength(text)
-      if (bytes > maxBytes) {
-        writeFileSync(target, `${JSON.stringify({ leftOut: values.length - at })}\n`)
-        return
-      }
-      writeFileSync(target, text)
-    }
-  } finally {
-    closeSync(target)
+  for (let at = 0; at < values.length; at += LINES_PER_CHUNK) {
+    const chunk = values.slice(at, at + LINES_PER_CHUNK)
+    const text = chunk.map((value) => `${JSON.stringify(value)}\n`).join('')
+    bytes += Buffer.byteLength(text)
+    if (bytes > maxBytes) return appendFileSync(file, `${JSON.stringify({ leftOut: values.length - at })}\n`)
+    appendFileSync(file, text)
   }
 }

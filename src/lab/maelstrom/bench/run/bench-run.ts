@@ -61,9 +61,7 @@ export interface RunProgress {
   readonly phase: string
 }
 
-export type RunEnd =
-  | { readonly ok: true; readonly record: RunRecord }
-  | { readonly ok: false; readonly error: Error }
+export type RunEnd = RunRecord | RunError
 
 export class RunError extends Error {
   override readonly name = 'RunError'
@@ -145,7 +143,7 @@ export class BenchRun {
   }
 
   fail(why: string): void {
-    this.#end({ ok: false, error: new RunError(why) })
+    this.#end(new RunError(why))
   }
 
   #route(id: string, message: Envelope): void {
@@ -226,7 +224,6 @@ export class BenchRun {
     if (!finalGenerator && !readState) return this.#finish(this.#journal.stats(this.#recorder.history.length))
     this.#phase = 'waiting for delivery'
     this.#clock.after(QUIET_MS, () => (finalGenerator ? this.#runFinals(finalGenerator) : this.#compare()))
-    return undefined
   }
 
   #runFinals(createGenerator: NonNullable<Load['finalGenerator']>): void {
@@ -256,11 +253,10 @@ export class BenchRun {
         })
       }
     })
-    return undefined
   }
 
   #finish(net: NetStats, agreement?: AgreementVerdict): void {
-    const record = {
+    this.#end({
       options: this.#options,
       load: this.#load,
       history: this.#recorder.history,
@@ -271,8 +267,7 @@ export class BenchRun {
       agreement,
       visibility: this.#visibility,
       startedMs: this.#startedMs,
-    }
-    this.#end({ ok: true, record })
+    })
   }
 
   /** Connections that are not part of the load use process number -1. */

@@ -1,5 +1,4 @@
-import { assert } from '../../../../base/errors.ts'
-import { errorMessage } from '../../../../base/errors.ts'
+import { assert, errorMessage } from '../../../../base/errors.ts'
 import { between, integerBelow, seededStream } from '../../../../base/rng.ts'
 import type { NodeProgram } from '../../node/node-port.ts'
 import { VirtualClock } from '../clock.ts'
@@ -25,15 +24,15 @@ export function runInProcess(
   const nodes = inProcessNodes(program, clock, options, logs)
   const run = new BenchRun(options, kind, clock, nodes, (end) => ends.push(end))
   run.start()
-  for (let events = 0; ends.length === 0; events++) {
+  for (let events = 0; !ends[0]; events++) {
     if (events > MAX_EVENTS)
       throw new RunError('the run exceeded its event limit; a node may be in an infinite loop')
     if (events % EVENTS_PER_PROGRESS === 0) onProgress?.(run.progress)
     assert(clock.step(), 'an unfinished run must have a pending event')
   }
   const end = ends[0]
-  if (!end?.ok) throw end?.error ?? new RunError('the run ended without a result')
-  return { record: end.record, result: evaluateRun(end.record), logs }
+  if (end instanceof RunError) throw end
+  return { record: end, result: evaluateRun(end), logs }
 }
 
 /**

@@ -24,9 +24,9 @@ export interface ProcessRun {
   readonly kind: LoadKind
   readonly command: NodeCommand
   readonly logs: NodeLogs
-  readonly onProgress?: (progress: RunProgress) => void
+  readonly onProgress: (progress: RunProgress) => void
   /** Aborts the run and kills its nodes. */
-  readonly signal?: AbortSignal
+  readonly signal: AbortSignal
 }
 
 export interface NodeCommand {
@@ -48,18 +48,18 @@ export async function runProcesses(run: ProcessRun): Promise<FinishedRun> {
   const end = await new Promise<RunEnd>((resolve) => {
     const benchRun = new BenchRun(options, kind, clock, new ProcessNodes(command, logs), resolve)
     const showProgress = () => {
-      onProgress?.(benchRun.progress)
+      onProgress(benchRun.progress)
       clock.after(PROGRESS_EVERY_MS, showProgress)
     }
-    if (onProgress) showProgress()
+    showProgress()
     const abort = () => benchRun.fail('the run was stopped')
-    signal?.addEventListener('abort', abort, { once: true })
-    if (signal?.aborted) abort()
+    signal.addEventListener('abort', abort, { once: true })
+    if (signal.aborted) abort()
     else benchRun.start()
   })
   clock.stop()
-  if (!end.ok) throw end.error
-  return { record: end.record, result: evaluateRun(end.record), logs: new Map() }
+  if (end instanceof Error) throw end
+  return { record: end, result: evaluateRun(end), logs: new Map() }
 }
 
 /** A line longer than this is truncated and reported as malformed. */

@@ -46,16 +46,14 @@ export function performAll(
   generator: FinalGenerator,
   clock: BenchClock,
   done: () => void,
-  last?: Completion,
+  step = generator.next(),
 ): void {
-  const next = generator.next(last)
-  if (!next) return done()
-  clock.after(next.delayMs, () =>
-    worker.perform(next.invocation, true, (completion) =>
-      performAll(worker, generator, clock, done, completion),
+  if (step.done) return done()
+  clock.after(step.value.delayMs ?? 0, () =>
+    worker.perform(step.value, true, (completion) =>
+      performAll(worker, generator, clock, done, generator.next(completion)),
     ),
   )
-  return undefined
 }
 
 /** If the scheduler falls further behind than this, it does not try to catch up. */

@@ -5,7 +5,6 @@ import { type LogEntry, replicatedKafka } from './replicated.ts'
 import type { Message } from './requests.ts'
 
 const PERIOD_MS = 100
-const OWNER_TIMEOUT_MS = 1000
 const OWNER_ATTEMPTS = 3
 
 /**
@@ -29,19 +28,14 @@ export const efficient = replicatedKafka(PERIOD_MS, (context, replicator) => {
     call.reply({ offset })
   }
   const forward = (owner: string, key: string, message: unknown, call: Call) =>
-    context.request(
-      owner,
-      { type: 'send', key, msg: message },
-      { timeoutMs: OWNER_TIMEOUT_MS, attempts: OWNER_ATTEMPTS },
-      (result) => {
-        if (result.ok) call.reply({ offset: result.body['offset'] })
-        else
-          call.fail(
-            ERROR_CODE.timeout,
-            `could not forward the request to ${owner}, which owns ${key}: ${result.text}`,
-          )
-      },
-    )
+    context.request(owner, { type: 'send', key, msg: message }, { attempts: OWNER_ATTEMPTS }, (result) => {
+      if (result.ok) call.reply({ offset: result.body['offset'] })
+      else
+        call.fail(
+          ERROR_CODE.timeout,
+          `could not forward the request to ${owner}, which owns ${key}: ${result.text}`,
+        )
+    })
 
   return {
     send: (key, message, call) => {
