@@ -68,8 +68,6 @@ export const CLUSTER_BOUNDS = {
   durationMs: { min: 1, max: 86_400_000 },
   /** Applies to `links.fastestMs`, `links.slowestMs` and `links.heldUpMs`. */
   delayMs: { min: 0, max: 60_000 },
-  /** Applies to `links.lossShare`, `links.heldUpShare`, `frames.duplicateShare` and `frames.corruptShare`. */
-  share: { min: 0, max: 1 },
   driftShare: { min: 0, max: 0.2 },
   probeIntervalMs: { min: 10, max: 60_000 },
   probeTimeoutMs: { min: 1, max: 60_000 },

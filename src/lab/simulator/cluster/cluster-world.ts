@@ -53,7 +53,7 @@ export type FrameListener = (from: SimNode, to: string, bytes: Uint8Array, arriv
 export class ClusterWorld {
   readonly scheduler = new Scheduler()
   readonly links: Links
-  readonly wire: WireFaults
+  frameFaults = NO_FRAME_FAULTS
   readonly nodes: SimNode[] = []
   readonly injectedFaults = new Tally()
   trace: Trace | undefined
@@ -62,13 +62,16 @@ export class ClusterWorld {
   readonly #byAddress = new Map<string, SimNode>()
   readonly #options: ClusterOptions
   readonly #listeners = new Set<Listener>()
+  readonly #wireRandom: RandomStream
+  /** The `name/generation` of every process that has started. */
+  readonly #started = new Set<string>()
   #generation = 1
   #transmitCount = 0
 
   constructor(options: ClusterOptions) {
     this.#options = options
     this.links = new Links(seededStream(options.seed, 'links'), options.links ?? NO_DELAY)
-    this.wire = new WireFaults(seededStream(options.seed, 'wire'), NO_FRAME_FAULTS)
+    this.#wireRandom = seededStream(options.seed, 'wire')
     for (let index = 0; index < options.nodes; index++) this.start(`node-${index}`)
   }
 
@@ -93,6 +96,7 @@ export class ClusterWorld {
     const clock = drawClock(seed, address, driftShare)
     const fresh = generation ?? this.#generation
     this.#generation = Math.max(this.#generation, fresh + 1)
+    this.#started.add(`${name}/${fresh}`)
     const engine = new Engine(
       config ?? this.#options.config,
       { name, address, generation: fresh },
@@ -114,6 +118,13 @@ export class ClusterWorld {
     this.#byAddress.set(address, node)
     this.onStart?.(node)
     return node
+  }
+
+  /** Returns the highest unused generation below the process's own, which a fault can restart the node with. */
+  findStaleGeneration({ name, generation }: SimNode): number | undefined {
+    for (let stale = generation - 1; stale > 0; stale--)
+      if (!this.#started.has(`${name}/${stale}`)) return stale
+    return undefined
   }
 
   node(index: number): SimNode {
@@ -181,7 +192,7 @@ export class ClusterWorld {
       throw new Error(
         `seed ${this.#options.seed}: exceeded ${this.#options.maxFrames} frames after ${this.nowMs} ms`,
       )
-    const copies = this.wire.copies(bytes)
+    const copies = drawCopies(bytes, this.frameFaults, this.#wireRandom)
     if (copies.length > 1) this.injectedFaults.add('frame duplicated')
     let arrives = false
     for (const copy of copies) {
@@ -200,33 +211,21 @@ export class ClusterWorld {
 }
 
 /** Duplicates and corrupts frames in transit. */
-export class WireFaults {
-  readonly #random: RandomStream
-  faults: FrameFaults
+function drawCopies(bytes: Uint8Array, faults: FrameFaults, random: RandomStream): Uint8Array[] {
+  const { duplicateShare, corruptShare } = faults
+  if (duplicateShare === 0 && corruptShare === 0) return [bytes]
+  const count = random.next() < duplicateShare ? 2 : 1
+  return Array.from({ length: count }, () => (random.next() < corruptShare ? corrupt(bytes, random) : bytes))
+}
 
-  constructor(random: RandomStream, faults: FrameFaults) {
-    this.#random = random
-    this.faults = faults
+/** Returns a truncated copy, or a copy with a few random bytes changed. */
+function corrupt(bytes: Uint8Array, random: RandomStream): Uint8Array {
+  if (random.next() < 1 / 4) return bytes.slice(0, integerBelow(random, bytes.length))
+  const wrong = bytes.slice()
+  const changes = 1 + integerBelow(random, 4)
+  for (let change = 0; change < changes; change++) {
+    const at = integerBelow(random, wrong.length)
+    wrong[at] = (wrong[at] ?? 0) ^ (1 + integerBelow(random, 255))
   }
-
-  copies(bytes: Uint8Array): Uint8Array[] {
-    const { duplicateShare, corruptShare } = this.faults
-    if (duplicateShare === 0 && corruptShare === 0) return [bytes]
-    const count = this.#random.next() < duplicateShare ? 2 : 1
-    return Array.from({ length: count }, () =>
-      this.#random.next() < corruptShare ? this.#corrupted(bytes) : bytes,
-    )
-  }
-
-  /** Returns a truncated copy, or a copy with a few random bytes changed. */
-  #corrupted(bytes: Uint8Array): Uint8Array {
-    if (this.#random.next() < 1 / 4) return bytes.slice(0, integerBelow(this.#random, bytes.length))
-    const wrong = bytes.slice()
-    const changes = 1 + integerBelow(this.#random, 4)
-    for (let change = 0; change < changes; change++) {
-      const at = integerBelow(this.#random, wrong.length)
-      wrong[at] = (wrong[at] ?? 0) ^ (1 + integerBelow(this.#random, 255))
-    }
-    return wrong
-  }
+  return wrong
 }

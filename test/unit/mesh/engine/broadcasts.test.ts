@@ -24,7 +24,7 @@ describe('broadcasting', () => {
   it('[MESH-29] delivers to every other node once despite 30% loss and 10% duplicated frames', () => {
     const mesh = new ObservedMesh({ nodes: 16, links: { ...NO_DELAY, lossShare: 0.3, slowestMs: 50 } })
     mesh.world.form(100, 10_000)
-    mesh.world.wire.faults = { duplicateShare: 0.1, corruptShare: 0 }
+    mesh.world.frameFaults = { duplicateShare: 0.1, corruptShare: 0 }
     mesh.seen.length = 0
     for (let index = 0; index < 50; index++) broadcast(mesh.node(index % 16), `b-${index}`)
     mesh.world.play(5_000)

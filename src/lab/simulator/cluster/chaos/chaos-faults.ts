@@ -1,8 +1,7 @@
 import { between, integerBelow, type RandomStream } from '../../../../base/rng.ts'
 import { sample } from '../../../../mesh/membership/sample.ts'
-import type { Tally } from '../../world/trace.ts'
 import type { ClusterWorld } from '../cluster-world.ts'
-import { joinBySeeds, SEED_NODES, type UsedGenerations } from '../supervisor.ts'
+import { joinBySeeds, SEED_NODES } from '../supervisor.ts'
 import type { SimNode } from '../sim-node.ts'
 import type { ChaosPlan, ExtraFault } from './chaos-plan.ts'
 
@@ -18,8 +17,6 @@ const PERMANENT_STOP_SHARE = 0.2
 export interface ChaosDeps {
   readonly world: ClusterWorld
   readonly random: RandomStream
-  readonly counts: Tally
-  readonly generations: UsedGenerations
   readonly plan: Pick<ChaosPlan, 'pace' | 'extras'>
   /**
    * Called when a fault gives a node a duplicate name or a stale generation. The mesh may then reject or displace that
@@ -43,7 +40,6 @@ export const CHAOS_FAULTS = [
 export class ChaosFaults {
   readonly #world: ClusterWorld
   readonly #random: RandomStream
-  readonly #counts: Tally
   readonly #deps: ChaosDeps
   readonly #pace: number
   readonly #undo = new Set<() => void>()
@@ -64,7 +60,6 @@ export class ChaosFaults {
     this.#deps = deps
     this.#world = deps.world
     this.#random = deps.random
-    this.#counts = deps.counts
     this.#pace = deps.plan.pace
     const extras: Readonly<Record<ExtraFault, () => void>> = {
       'slow node': () => this.#slow(),
@@ -90,7 +85,7 @@ export class ChaosFaults {
   #crash(): void {
     const node = this.#pick()
     if (!node?.isAlive) return
-    this.#counts.add('crash')
+    this.#world.injectedFaults.add('crash')
     node.kill()
     this.#rejoin(node)
   }
@@ -99,14 +94,14 @@ export class ChaosFaults {
   #restart(): void {
     const node = this.#pick()
     if (!node?.isAlive) return
-    this.#counts.add('restart')
+    this.#world.injectedFaults.add('restart')
     this.#startAgain(node)
   }
 
   #leave(): void {
     const node = this.#pick()
     if (!node?.isAlive || node.isStalled) return
-    this.#counts.add('leave')
+    this.#world.injectedFaults.add('leave')
     node.command({ kind: 'leave' })
     this.#world.scheduler.after(LEAVING_MS * this.#pace, () => {
       if (!node.isAlive) return
@@ -118,7 +113,7 @@ export class ChaosFaults {
   #stall(): void {
     const node = this.#pick()
     if (!node?.isAlive || node.isStalled) return
-    this.#counts.add('stall')
+    this.#world.injectedFaults.add('stall')
     node.stall()
     this.#undoAfter(this.#random.next() * MAX_STALL_MS, () => node.resume())
   }
@@ -126,7 +121,7 @@ export class ChaosFaults {
   #slow(): void {
     const node = this.#pick()
     if (!node) return
-    this.#counts.add('slow node')
+    this.#world.injectedFaults.add('slow node')
     const { links } = this.#world
     links.slow(node.address, this.#random.next() * MAX_SLOW_BY_MS * this.#pace)
     this.#undoAfter(this.#random.next() * MAX_SLOW_MS, () => links.slow(node.address, 0))
@@ -138,9 +133,9 @@ export class ChaosFaults {
    */
   #restartWithoutGeneration(): void {
     const node = this.#pick()
-    const generation = node && this.#deps.generations.unusedBelow(node)
+    const generation = node && this.#world.findStaleGeneration(node)
     if (!node?.isAlive || generation === undefined) return
-    this.#counts.add('restart with stale generation')
+    this.#world.injectedFaults.add('restart with stale generation')
     this.#deps.onContested(node.name)
     this.join(this.#world.start(node.name, node.address, { generation }))
   }
@@ -149,7 +144,7 @@ export class ChaosFaults {
   #startDuplicateName(): void {
     const node = this.#pick()
     if (!node || this.#world.nodes.indexOf(node) < SEED_NODES) return
-    this.#counts.add('duplicate name')
+    this.#world.injectedFaults.add('duplicate name')
     this.#deps.onContested(node.name)
     this.join(this.#world.start(node.name, `rival-${this.#duplicateNames++}:1`))
   }
@@ -159,7 +154,7 @@ export class ChaosFaults {
     const { nodes } = this.#world
     const group = sample(this.#random, nodes, 1 + integerBelow(this.#random, nodes.length - 1))
     const oneWay = this.#random.next() < 1 / 3
-    this.#counts.add(oneWay ? 'one-way split' : 'split')
+    this.#world.injectedFaults.add(oneWay ? 'one-way split' : 'split')
     const pairs = group.flatMap((a) =>
       nodes.filter((b) => !group.includes(b)).map((b) => [a.address, b.address] as const),
     )
@@ -170,7 +165,7 @@ export class ChaosFaults {
   #blockLink(): void {
     const [from, to] = sample(this.#random, this.#world.nodes, 2)
     if (!from || !to) return
-    this.#counts.add('blocked link')
+    this.#world.injectedFaults.add('blocked link')
     this.#block([[from.address, to.address]])
   }
 

@@ -1,7 +1,7 @@
 import { between, type RandomStream, seededStream } from '../../../../base/rng.ts'
-import { addCounts, Tally, Trace } from '../../world/trace.ts'
+import { Trace } from '../../world/trace.ts'
 import { ClusterWorld, NO_DELAY, NO_FRAME_FAULTS } from '../cluster-world.ts'
-import { Supervisor, UsedGenerations } from '../supervisor.ts'
+import { supervise } from '../supervisor.ts'
 import { isSettled } from '../checks.ts'
 import { ChaosFaults } from './chaos-faults.ts'
 import { type ChaosPlan, drawChaosPlan } from './chaos-plan.ts'
@@ -38,13 +38,19 @@ export function runChaos(seed: number, options: ChaosOptions = {}) {
   })
   const trace = new Trace(() => world.nowMs, show)
   world.trace = trace
-  const counts = new Tally()
-  if (driftShare > 0) counts.add('clock drift', nodes)
+  if (driftShare > 0) world.injectedFaults.add('clock drift', nodes)
   const programs = new Programs(world, seededStream(seed, 'programs'), (node) => safety.recordWrite(node))
   const safety = new Safety(programs, plan)
-  const faults = createFaults(world, plan, counts, safety)
+  const faults = new ChaosFaults({
+    world,
+    random: seededStream(plan.seed, 'faults'),
+    plan,
+    onContested: (name) => void safety.contested.add(name),
+  })
+  // Only the extra faults can make the mesh reject a process.
+  if (plan.extras.length > 0) supervise(world, (node) => faults.join(node))
   world.onEvent((node, event, nowMs) => safety.see(node, event, nowMs))
-  world.wire.faults = plan.frames
+  world.frameFaults = plan.frames
   for (const node of world.nodes) faults.join(node)
   world.play(plan.quietMs)
   const endMs = world.nowMs + plan.faultsMs
@@ -53,7 +59,7 @@ export function runChaos(seed: number, options: ChaosOptions = {}) {
   repeat(world, plan.workPauseMs, endMs, random, () => programs.runRandomAction())
   world.play(plan.faultsMs)
 
-  world.wire.faults = NO_FRAME_FAULTS
+  world.frameFaults = NO_FRAME_FAULTS
   world.links.quality = NO_DELAY
   faults.heal()
   const healedMs = world.nowMs
@@ -69,33 +75,12 @@ export function runChaos(seed: number, options: ChaosOptions = {}) {
     ],
     settledMs: world.nowMs - healedMs,
     virtualMs: world.nowMs,
-    faults: addCounts(counts.counts(), world.injectedFaults.counts()),
+    faults: world.injectedFaults.counts(),
     broadcasts: programs.broadcasts.report().sent,
     frames: world.frames(),
     traceHash: trace.hash(),
     traceLength: trace.length,
   }
-}
-
-/**
- * Creates the fault injector. Some plans can make the mesh reject a process. For those plans, this function also
- * creates a supervisor, which restarts or stops rejected processes.
- */
-function createFaults(world: ClusterWorld, plan: ChaosPlan, counts: Tally, safety: Safety): ChaosFaults {
-  const generations = new UsedGenerations()
-  for (const node of world.nodes) generations.add(node)
-  world.onStart = (node) => generations.add(node)
-  const faults = new ChaosFaults({
-    world,
-    random: seededStream(plan.seed, 'faults'),
-    counts,
-    generations,
-    plan,
-    onContested: (name) => void safety.contested.add(name),
-  })
-  const supervisor = new Supervisor(world, (node) => faults.join(node))
-  if (plan.extras.length > 0) world.onEvent((node, event) => supervisor.see(node, event))
-  return faults
 }
 
 function repeat(

@@ -1,4 +1,4 @@
-import { addCounts, Trace, type Violation } from '../../world/trace.ts'
+import { Trace, type Violation } from '../../world/trace.ts'
 import { nodeName } from '../../world/schedule.ts'
 import { type RandomStream, integerBelow, seededStream } from '../../../../base/rng.ts'
 import { type EngineConfig, presetConfig } from '../../../../mesh/engine/config.ts'
@@ -6,15 +6,15 @@ import type { MeshEvent } from '../../../../mesh/engine/port.ts'
 import { DEFAULT_STATE_OPTIONS } from '../../../../mesh/state/options.ts'
 import { type ClusterRunOptions, resolveTiming } from '../cluster-options.ts'
 import { ClusterWorld, NO_FRAME_FAULTS } from '../cluster-world.ts'
-import { joinBySeeds, Supervisor, UsedGenerations } from '../supervisor.ts'
+import { joinBySeeds, supervise } from '../supervisor.ts'
 import { drawClock, type SimNode } from '../sim-node.ts'
 import { isSettled, unsettledMembers } from '../checks.ts'
 import {
   measureAccuracy,
   type AccuracySample,
   timelineEvent,
+  type TimelineEvent,
   type TimelineKind,
-  TimelineLog,
   collectViews,
 } from './views.ts'
 import { BroadcastWatch, DeathWatch, KeyWatch } from './watches.ts'
@@ -33,6 +33,7 @@ const SETTLE_LIMIT_INTERVALS = 600
 const FORM_INTERVALS = 30
 /** After a partition, convergence is checked this many times per probe interval. */
 const CHECKS_PER_INTERVAL = 10
+const MAX_TIMELINE = 10_000
 const MAX_SAMPLES = 100
 const MIN_SAMPLES = 10
 /** Limits the total number of node pairs that are compared to measure accuracy. Each sample compares O(n²) pairs. */
@@ -86,17 +87,15 @@ class ClusterRun {
   readonly #config: EngineConfig
   readonly #world: ClusterWorld
   readonly #trace: Trace
-  readonly #timeline = new TimelineLog()
+  readonly #timeline = { events: [] as TimelineEvent[], leftOut: 0 }
   readonly #faults: ScheduledFaults
   readonly #falsePositives: FalsePositiveCounter
   readonly #keys: KeyPrograms
   readonly #partitions: PartitionWatch
-  readonly #supervisor: Supervisor
   readonly #deaths = new DeathWatch()
   readonly #broadcasts = new BroadcastWatch()
   readonly #keyWatch = new KeyWatch()
   readonly #traffic = new TrafficCount()
-  readonly #generations = new UsedGenerations()
   readonly #accuracy: AccuracySample[] = []
   readonly #unreadable: Violation[] = []
   readonly #zeroMs: number
@@ -113,17 +112,15 @@ class ClusterRun {
     const { seed, nodes, links, reportsDown, driftShare, merge, schedule } = options
     const world = new ClusterWorld({ seed, nodes, links, reportsDown, driftShare, config: this.#config })
     this.#world = world
-    world.wire.faults = options.frames
+    world.frameFaults = options.frames
     this.#trace = new Trace(() => world.nowMs)
     world.trace = this.#trace
     const joins = this.#random('joins')
     const join = (node: SimNode) => joinBySeeds(world, joins, node)
-    this.#supervisor = new Supervisor(world, join)
     this.#faults = new ScheduledFaults({
       world,
       schedule,
       random: this.#random('faults'),
-      generations: this.#generations,
       intervalMs: this.#intervalMs,
       leaveMs: this.#config.leaveMs + 1,
       join,
@@ -137,6 +134,7 @@ class ClusterRun {
     world.onStart = (node) => this.#started(node)
     for (const node of world.nodes) this.#started(node)
     world.onEvent((node, event) => this.#see(node, event))
+    supervise(world, join)
     world.onFrame = (from, to, frame, arrives) => this.#frame(from, to, frame, arrives)
   }
 
@@ -165,12 +163,12 @@ class ClusterRun {
 
   heal(): void {
     this.#phase = 'healing'
-    const { links, wire } = this.#world
+    const { links, frameFaults } = this.#world
     const { lossShare, heldUpShare } = links.quality
-    const { duplicateShare, corruptShare } = wire.faults
+    const { duplicateShare, corruptShare } = frameFaults
     this.#partitions.endAll()
     const wasFaulty = lossShare + heldUpShare + duplicateShare + corruptShare > 0
-    wire.faults = NO_FRAME_FAULTS
+    this.#world.frameFaults = NO_FRAME_FAULTS
     links.quality = { ...links.quality, lossShare: 0, heldUpShare: 0 }
     if (this.#faults.heal() || wasFaulty) this.#note('heal', 'everything')
     const healedMs = this.#world.nowMs
@@ -203,8 +201,8 @@ class ClusterRun {
       keys: this.#keysReport(live),
       partitions: this.#partitions.reports(),
       broadcasts: this.#broadcasts.report(),
-      timeline: this.#timeline.timeline(),
-      faults: addCounts(this.#faults.counts.counts(), this.#world.injectedFaults.counts()),
+      timeline: this.#timeline,
+      faults: this.#world.injectedFaults.counts(),
       /** The invariant violations. A failure to recover by the deadline also counts as a violation. */
       violations: this.#violations(live),
       /** The time from healing to convergence. Absent if it exceeded `settleLimitMs`. */
@@ -234,7 +232,6 @@ class ClusterRun {
   }
 
   #started(node: SimNode): void {
-    this.#generations.add(node)
     this.#deaths.started(node, this.#nowMs)
     this.#keys.attach(node)
   }
@@ -246,12 +243,11 @@ class ClusterRun {
     this.#broadcasts.see(node, event, nowMs)
     this.#deaths.see(node, event, nowMs)
     this.#falsePositives.see(node, event)
-    this.#supervisor.see(node, event)
     if (event.kind === 'fault' && this.#options.frames.corruptShare === 0)
       this.#unreadable.push({ rule: 'valid frames are decoded', detail: `${node.name}: ${event.reason}` })
     if (this.#phase === 'forming') return
     const shown = timelineEvent(node.name, event, nowMs)
-    if (shown) this.#timeline.add(shown)
+    if (shown) this.#addToTimeline(shown)
   }
 
   #frame(from: SimNode, to: string, frame: Uint8Array, arrives: boolean): void {
@@ -271,7 +267,12 @@ class ClusterRun {
 
   #note(kind: TimelineKind, subject: string): void {
     this.#trace.add('world', `${kind} ${subject}`)
-    this.#timeline.add({ atMs: this.#nowMs, observer: 'world', kind, subject })
+    this.#addToTimeline({ atMs: this.#nowMs, observer: 'world', kind, subject })
+  }
+
+  #addToTimeline(event: TimelineEvent): void {
+    if (this.#timeline.events.length < MAX_TIMELINE) this.#timeline.events.push(event)
+    else this.#timeline.leftOut += 1
   }
 
   /** Schedules writes and broadcasts on random live nodes. */

@@ -7,10 +7,8 @@ import {
   type Restart,
   type Span,
 } from '../../world/schedule.ts'
-import { Tally } from '../../world/trace.ts'
 import type { FaultSchedule } from '../cluster-options.ts'
 import type { ClusterWorld } from '../cluster-world.ts'
-import type { UsedGenerations } from '../supervisor.ts'
 import type { SimNode } from '../sim-node.ts'
 import { isolate, cutBetween, partitionBetween, type Separates } from './separations.ts'
 import type { TimelineKind } from './views.ts'
@@ -22,7 +20,6 @@ export interface FaultDeps {
   readonly world: ClusterWorld
   readonly schedule: FaultSchedule
   readonly random: RandomStream
-  readonly generations: UsedGenerations
   readonly intervalMs: number
   readonly leaveMs: number
   readonly join: (node: SimNode) => void
@@ -35,7 +32,6 @@ export interface FaultDeps {
 
 /** Injects the scheduled faults. `heal` ends any faults that are still active. */
 export class ScheduledFaults {
-  readonly counts = new Tally()
   readonly #deps: FaultDeps
   /** Current and past outages. Declaring a node dead during an outage does not count as a false positive. */
   readonly #separations: Array<{ readonly separates: Separates; untilMs: number }> = []
@@ -213,11 +209,11 @@ export class ScheduledFaults {
   }
 
   #restart(index: number, { state }: Pick<Restart, 'state'>): void {
-    const { world, generations, onKill } = this.#deps
+    const { world, onKill } = this.#deps
     const before = world.node(index)
     if (before.isAlive) onKill(before)
-    const old = state === 'lost' ? generations.unusedBelow(before) : undefined
-    this.counts.add(old === undefined ? 'restart' : 'restart with stale generation')
+    const old = state === 'lost' ? world.findStaleGeneration(before) : undefined
+    world.injectedFaults.add(old === undefined ? 'restart' : 'restart with stale generation')
     this.#start(index, old)
   }
 
@@ -260,7 +256,7 @@ export class ScheduledFaults {
   }
 
   #record(kind: TimelineKind, subject: string): void {
-    this.counts.add(kind)
+    this.#deps.world.injectedFaults.add(kind)
     this.#deps.note(kind, subject)
   }
 }

@@ -73,8 +73,6 @@ export function measureAccuracy(world: ClusterWorld, atMs: number) {
   return { ...sample, accuracy: pairs === 0 ? 1 : (pairs - wrong) / pairs, states: states.size }
 }
 
-const MAX_TIMELINE = 10_000
-
 /** The membership events that a node can observe. */
 type NoticedKind = 'join' | 'suspect' | 'refute' | 'dead' | 'left' | 'restart' | 'forgotten' | 'displaced'
 /** The events that the simulation injects. The timeline lists `world` as their observer. */
@@ -99,21 +97,6 @@ const KINDS: Readonly<Partial<Record<MemberChange, TimelineKind>>> = {
   left: 'left',
   restarted: 'restart',
   forgotten: 'forgotten',
-}
-
-/** A bounded, chronological log of membership events and injected faults. */
-export class TimelineLog {
-  readonly #events: TimelineEvent[] = []
-  #leftOut = 0
-
-  add(event: TimelineEvent): void {
-    if (this.#events.length < MAX_TIMELINE) this.#events.push(event)
-    else this.#leftOut += 1
-  }
-
-  timeline() {
-    return { events: this.#events, leftOut: this.#leftOut }
-  }
 }
 
 /** Converts an engine event to a timeline event. Returns undefined for events that the timeline omits. */

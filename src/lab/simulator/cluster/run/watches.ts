@@ -159,9 +159,9 @@ interface Death {
   /** The surviving nodes that have not yet detected the death. */
   readonly unaware: Set<SimNode>
   readonly noticed: Map<SimNode, number>
-  suspectedMs: number | undefined
+  suspectedMs?: number
   /** When the node restarted. */
-  restartedMs: number | undefined
+  restartedMs?: number
 }
 
 export type DeathReport = ReturnType<DeathWatch['reports']>[number]
@@ -181,14 +181,7 @@ export class DeathWatch {
     for (const { unaware } of this.#deaths) unaware.delete(victim)
     const observers = this.#consideredDeadBy.get(victim.name)
     const unaware = new Set(others.filter((node) => node !== victim && observers?.has(node) !== true))
-    const death = {
-      victim,
-      atMs: nowMs,
-      unaware,
-      noticed: new Map(),
-      suspectedMs: undefined,
-      restartedMs: undefined,
-    }
+    const death = { victim, atMs: nowMs, unaware, noticed: new Map() }
     this.#deaths.push(death)
     this.#open.set(victim.name, death)
   }
