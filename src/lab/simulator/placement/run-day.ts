@@ -5,32 +5,7 @@ import type { Scenario } from './scenario.ts'
 import { type Placed, SimRegions } from './sim-regions.ts'
 
 /** The results of one placement policy over a simulated day. */
-export interface PolicyDay {
-  readonly policy: PlacementPolicyName
-  readonly starts: number
-  readonly meanMs: number
-  readonly p95Ms: number
-  /** The number of sessions that were redirected because a region was full, or that every region rejected. */
-  readonly beyondCapacity: number
-  /** The region with the highest peak utilization. Absent if no region has a capacity limit. */
-  readonly fullest?: { readonly region: string; readonly full: number }
-  /** The effect of losing each region, worst first. */
-  readonly losses: readonly Loss[]
-}
-
-/**
- * The effect of losing a region at its peak load. After the loss, all of the region's players start new sessions
- * simultaneously.
- */
-interface Loss {
-  readonly region: string
-  /** The hour of the failure, in UTC. */
-  readonly hour: number
-  readonly players: number
-  /** The mean increase in latency for the players of the lost region. */
-  readonly addedMs: number
-  readonly beyondCapacity: number
-}
+export type PolicyDay = ReturnType<typeof runDay>
 
 interface Session {
   readonly start: PlayerStart
@@ -43,11 +18,7 @@ interface Peak {
 }
 
 /** Simulates a day of session starts under one policy. */
-export function runDay(
-  scenario: Scenario,
-  starts: readonly PlayerStart[],
-  policy: PlacementPolicyName,
-): PolicyDay {
+export function runDay(scenario: Scenario, starts: readonly PlayerStart[], policy: PlacementPolicyName) {
   const regions = new SimRegions(scenario, PLACEMENT_POLICIES[policy], starts[0]?.atMs ?? 0)
   const sessions: Session[] = []
   const ends = starts.map(({ endMs }, index) => ({ endMs, index })).sort((a, b) => a.endMs - b.endMs)
@@ -77,15 +48,18 @@ export function runDay(
     starts: daySessions.length,
     meanMs: average(latencies),
     p95Ms: latencies[Math.floor(latencies.length * 0.95)] ?? 0,
+    /** The number of sessions that were redirected because a region was full, or that every region rejected. */
     beyondCapacity: daySessions.filter(({ isBeyondCapacity }) => isBeyondCapacity).length,
     ...(fullest && { fullest }),
+    /** The effect of losing each region, worst first. */
     losses: losses.sort(
       (a, b) => b.beyondCapacity - a.beyondCapacity || b.addedMs * b.players - a.addedMs * a.players,
     ),
   }
 }
 
-function findFullestRegion({ regions }: Scenario, peaks: ReadonlyMap<string, Peak>): PolicyDay['fullest'] {
+/** Returns the region with the highest peak utilization, or undefined if no region has a capacity limit. */
+function findFullestRegion({ regions }: Scenario, peaks: ReadonlyMap<string, Peak>) {
   const [fullest] = regions
     .flatMap(({ region, capacity }) =>
       capacity === undefined ? [] : [{ region, full: (peaks.get(region)?.sessions ?? 0) / capacity }],
@@ -94,13 +68,17 @@ function findFullestRegion({ regions }: Scenario, peaks: ReadonlyMap<string, Pea
   return fullest
 }
 
+/**
+ * Measures the effect of losing a region at its peak load. After the loss, all of the region's players start new
+ * sessions simultaneously.
+ */
 function loseRegion(
   scenario: Scenario,
   sessions: readonly Session[],
   policy: PlacementPolicyName,
   lost: string,
   atMs: number,
-): Loss {
+) {
   const running = sessions.filter(({ start }) => start.atMs <= atMs && start.endMs > atMs)
   const counts = new Map<string, number>()
   for (const { placed } of running)
@@ -114,8 +92,10 @@ function loseRegion(
   )
   return {
     region: lost,
+    /** The hour of the failure, in UTC. */
     hour: Math.floor(atMs / HOUR_MS),
     players: players.length,
+    /** The mean increase in latency for the players of the lost region. */
     addedMs: added.length === 0 ? 0 : average(added),
     beyondCapacity: moved.filter(({ isBeyondCapacity }) => isBeyondCapacity).length,
   }

@@ -1,5 +1,5 @@
-import type { Express, RequestHandler, Router } from 'express'
-import { errorOnlyLogger, type Logger } from '../../../base/logger-port.ts'
+import type { RequestHandler, Router } from 'express'
+import { errorOnlyLogger } from '../../../base/logger-port.ts'
 import { createExpressApp, createRouter, methodNotAllowed, notFound } from '../../../platform/http/express.ts'
 import { type HttpServer, listen } from '../../../platform/http/listen.ts'
 import { errorHandler } from '../../../platform/http/middleware/error-handler.ts'
@@ -93,18 +93,10 @@ const SECURITY_HEADERS = {
 }
 
 export function serveRouter(router: Router, options: ServeOptions): Promise<HttpServer> {
-  const { host, port, onError } = options
+  const { host, port, onError, responseTimeoutMs = RESPONSE_TIMEOUT_MS } = options
   const log = errorOnlyLogger(onError)
-  return listen(createApp(router, options, log), { host, port, log, limits: LIMITS })
-}
-
-function createApp(
-  router: Router,
-  { host, responseTimeoutMs = RESPONSE_TIMEOUT_MS }: ServeOptions,
-  log: Logger,
-): Express {
   const runtime = systemRuntime({ log })
-  return createExpressApp().use(
+  const app = createExpressApp().use(
     requestContext({ runtime, log, requestTimeoutMs: responseTimeoutMs }),
     defaultHeaders(SECURITY_HEADERS),
     checkRequest(MAX_TARGET_LENGTH),
@@ -113,4 +105,5 @@ function createApp(
     notFound('the available routes are /, /api/stats and /api/topology'),
     errorHandler(runtime),
   )
+  return listen(app, { host, port, log, limits: LIMITS })
 }

@@ -24,24 +24,19 @@ function severalSizes(rows: readonly StrategyRow[]): boolean {
   return new Set(rows.map(({ nodes }) => nodes)).size > 1
 }
 
+const MEASURED = { hasDots: true } as const
+const PREDICTED = { style: 'dashes' } as const
+
 /** Converts rows to chart points, and skips rows that have no value. */
 function toPoints<Row>(
   rows: readonly Row[],
-  x: (row: Row) => number,
-  y: (row: Row) => number | undefined,
+  toPoint: (row: Row) => readonly [number, number | undefined],
 ): Point[] {
-  return rows.flatMap((row): Point[] => {
-    const value = y(row)
-    return value === undefined ? [] : [[x(row), value]]
-  })
+  return rows.map(toPoint).filter((point): point is Point => point[1] !== undefined)
 }
 
-function measured(name: string, tone: Tone | undefined, points: readonly Point[]): Series {
-  return { name, tone: tone ?? 'grey', hasDots: true, points }
-}
-
-function predicted(name: string, tone: Tone, points: readonly Point[]): Series {
-  return { name, tone, style: 'dashes', points }
+function chartSection(title: string, chart: Omit<LineChart, 'kind'>): Section {
+  return { title, parts: [{ kind: 'lines', ...chart }] }
 }
 
 /** An axis from 0 to the largest value. */
@@ -67,16 +62,10 @@ function strategyCharts(rows: readonly StrategyRow[]): Section[] {
       const strategyRows = rows.filter(
         (row) => row.strategy === strategy && row.preset === undefined && value(row) > 0,
       )
-      return measured(
-        strategy,
-        TONES[index],
-        toPoints(strategyRows, ({ nodes }) => nodes, value),
-      )
+      const points = toPoints(strategyRows, (row) => [row.nodes, value(row)])
+      return { ...MEASURED, name: strategy, tone: TONES[index] ?? 'grey', points }
     })
-    return {
-      title,
-      parts: [{ kind: 'lines', title: `${title} by size`, x, y: logAxis(unit, yValues(series)), series }],
-    }
+    return chartSection(title, { title: `${title} by size`, x, y: logAxis(unit, yValues(series)), series })
   }
   return [
     drawn('Rounds', 'rounds to convergence', ({ rounds }) => rounds?.mean ?? 0),
@@ -87,25 +76,16 @@ function strategyCharts(rows: readonly StrategyRow[]): Section[] {
 function duplicatesChart(rows: readonly RoundRow[]): Section {
   const getRound = ({ round }: RoundRow) => round
   const names = [...new Set(rows.map(({ strategy }) => strategy))]
-  return {
-    title: 'Duplicates',
-    parts: [
-      {
-        kind: 'lines',
-        title: 'Share of received messages that were duplicates',
-        x: linearAxis('round', rows.map(getRound)),
-        y: { name: 'duplicates', scale: linearScale(0, 1), format: (value) => percent(value) },
-        series: names.map((name, index) => {
-          const strategyRows = rows.filter(({ strategy }) => strategy === name)
-          return measured(
-            name,
-            TONES[index],
-            toPoints(strategyRows, getRound, ({ wasted }) => wasted),
-          )
-        }),
-      },
-    ],
-  }
+  return chartSection('Duplicates', {
+    title: 'Share of received messages that were duplicates',
+    x: linearAxis('round', rows.map(getRound)),
+    y: { name: 'duplicates', scale: linearScale(0, 1), format: (value) => percent(value) },
+    series: names.map((name, index) => {
+      const strategyRows = rows.filter(({ strategy }) => strategy === name)
+      const points = toPoints(strategyRows, ({ round, wasted }) => [round, wasted])
+      return { ...MEASURED, name, tone: TONES[index] ?? 'grey', points }
+    }),
+  })
 }
 
 /** The largest fanout in the chart. Larger fanouts give almost the same results. */
@@ -114,41 +94,25 @@ const DRAWN_FANOUTS = 20
 function fanoutsChart(rows: readonly FanoutRow[]): Section {
   const getFanout = ({ fanout }: FanoutRow) => fanout
   const drawn = rows.filter(({ fanout }) => fanout <= DRAWN_FANOUTS)
-  const points = (value: (row: FanoutRow) => number | undefined) => toPoints(drawn, getFanout, value)
-  const series = [
-    predicted(
-      'rule of thumb log_F N',
-      'grey',
-      points((row) => row.ruleOfThumb),
-    ),
-    predicted(
-      'theory',
-      'purple',
-      points((row) => row.predicted),
-    ),
-    measured(
-      'textbook push',
-      'orange',
-      points((row) => row.textbook.rounds?.mean),
-    ),
-    measured(
-      'Gamemesh push',
-      'blue',
-      points((row) => row.push.rounds?.mean),
-    ),
+  const points = (value: (row: FanoutRow) => number | undefined) =>
+    toPoints(drawn, (row) => [row.fanout, value(row)])
+  const series: Series[] = [
+    { ...PREDICTED, name: 'rule of thumb log_F N', tone: 'grey', points: points((row) => row.ruleOfThumb) },
+    { ...PREDICTED, name: 'theory', tone: 'purple', points: points((row) => row.predicted) },
+    {
+      ...MEASURED,
+      name: 'textbook push',
+      tone: 'orange',
+      points: points((row) => row.textbook.rounds?.mean),
+    },
+    { ...MEASURED, name: 'Gamemesh push', tone: 'blue', points: points((row) => row.push.rounds?.mean) },
   ]
-  return {
-    title: 'Fanout',
-    parts: [
-      {
-        kind: 'lines',
-        title: 'Rounds to convergence, by fanout',
-        x: linearAxis('fanout', drawn.map(getFanout)),
-        y: linearAxis('rounds', yValues(series)),
-        series,
-      },
-    ],
-  }
+  return chartSection('Fanout', {
+    title: 'Rounds to convergence, by fanout',
+    x: linearAxis('fanout', drawn.map(getFanout)),
+    y: linearAxis('rounds', yValues(series)),
+    series,
+  })
 }
 
 function sizeCharts({ rows, ...fits }: SizesReport): Section[] {
@@ -160,8 +124,8 @@ function sizeCharts({ rows, ...fits }: SizesReport): Section[] {
   ): LineChart => {
     const xs = points.map(([x]) => x)
     const ends = [Math.min(...xs), Math.max(...xs)].map((x): Point => [x, fit.base + fit.slope * x])
-    const found = measured('measured', 'blue', points)
-    const series = [predicted('fitted line', 'purple', ends), found]
+    const found: Series = { ...MEASURED, name: 'measured', tone: 'blue', points }
+    const series: Series[] = [{ ...PREDICTED, name: 'fitted line', tone: 'purple', points: ends }, found]
     return { kind: 'lines', title, x: linearAxis(xName, xs), y: linearAxis('', yValues([found])), series }
   }
   const rounds = rows.map((row): Point => [Math.log2(row.nodes), row.rounds?.mean ?? 0])
@@ -177,28 +141,16 @@ function sizeCharts({ rows, ...fits }: SizesReport): Section[] {
 
 function detectionChart(rows: readonly DetectionRow[]): Section {
   const getSize = ({ nodes }: DetectionRow) => nodes
-  const series = [
-    measured(
-      'all-to-all heartbeats',
-      'red',
-      toPoints(rows, getSize, ({ heartbeats }) => heartbeats),
-    ),
-    measured(
-      'SWIM, measured',
-      'green',
-      toPoints(rows, getSize, ({ swimMessages }) => swimMessages),
-    ),
+  const heartbeats = toPoints(rows, (row) => [row.nodes, row.heartbeats])
+  const swim = toPoints(rows, (row) => [row.nodes, row.swimMessages])
+  const series: Series[] = [
+    { ...MEASURED, name: 'all-to-all heartbeats', tone: 'red', points: heartbeats },
+    { ...MEASURED, name: 'SWIM, measured', tone: 'green', points: swim },
   ]
-  return {
-    title: 'Failure detection',
-    parts: [
-      {
-        kind: 'lines',
-        title: 'Messages per node per second',
-        x: linearAxis('nodes', rows.map(getSize)),
-        y: linearAxis('messages', yValues(series)),
-        series,
-      },
-    ],
-  }
+  return chartSection('Failure detection', {
+    title: 'Messages per node per second',
+    x: linearAxis('nodes', rows.map(getSize)),
+    y: linearAxis('messages', yValues(series)),
+    series,
+  })
 }

@@ -10,14 +10,18 @@ const NOTICED: Readonly<Partial<Record<TimelineKind, string>>> = {
   forgotten: 'is forgotten',
 }
 
-export function formatEventGroup({ fromMs, toMs, kind, subject, observers, subjects }: EventGroup): string {
-  const at = `${short(fromMs, 0)}ms: `
-  const [first, ...others] = observers
-  if (first === undefined) return `${at}${formatWorldEvent(kind, subject)}`
-  if (kind === 'join')
-    return `${at}${first} sees ${subjects === 1 ? `${subject} join` : `${subjects} nodes join`}`
-  const more = others.length === 0 ? '' : ` and ${others.length} more (last at ${short(toMs, 0)}ms)`
-  return `${at}${subject} ${NOTICED[kind] ?? EVENT_LABELS[kind]} by ${first}${more}`
+export function formatEventGroup(group: EventGroup): string {
+  const [{ atMs, observer, kind, subject }] = group
+  const at = `${short(atMs, 0)}ms: `
+  if (observer === WORLD) return `${at}${formatWorldEvent(kind, subject)}`
+  if (kind === 'join') {
+    const subjects = new Set(group.map((event) => event.subject)).size
+    return `${at}${observer} sees ${subjects === 1 ? `${subject} join` : `${subjects} nodes join`}`
+  }
+  const others = new Set(group.map((event) => event.observer)).size - 1
+  const lastMs = group.at(-1)?.atMs ?? atMs
+  const more = others === 0 ? '' : ` and ${others} more (last at ${short(lastMs, 0)}ms)`
+  return `${at}${subject} ${NOTICED[kind] ?? EVENT_LABELS[kind]} by ${observer}${more}`
 }
 
 function formatWorldEvent(kind: TimelineKind, subject: string): string {
@@ -27,50 +31,26 @@ function formatWorldEvent(kind: TimelineKind, subject: string): string {
 }
 
 /** A group of events that have the same kind and subject but different observers. Each group is printed as one line. */
-interface EventGroup {
-  readonly fromMs: number
-  readonly toMs: number
-  readonly kind: TimelineKind
-  readonly subject: string
-  /** The observers, in chronological order. Empty for injected faults. */
-  readonly observers: readonly string[]
-  /** For join events, the number of nodes that the observer saw join. */
-  readonly subjects: number
-}
+type EventGroup = [TimelineEvent, ...TimelineEvent[]]
 
 const WORLD = 'world'
 
 /** Groups consecutive events of one kind about the same subject. */
 export function groupEvents(events: readonly TimelineEvent[]): EventGroup[] {
-  const open = new Map<string, { key: string; events: TimelineEvent[] }>()
-  const all: TimelineEvent[][] = []
+  const open = new Map<string, { key: string; events: EventGroup }>()
+  const all: EventGroup[] = []
   for (const event of events) {
     const owner = event.kind === 'join' ? event.observer : event.subject
     const key = `${event.kind} ${event.observer === WORLD}`
     const last = open.get(owner)
     if (last?.key === key && event.observer !== WORLD) last.events.push(event)
     else {
-      const group = [event]
+      const group: EventGroup = [event]
       open.set(owner, { key, events: group })
       all.push(group)
     }
   }
-  return all.flatMap(eventGroup)
-}
-
-function eventGroup(events: readonly TimelineEvent[]): EventGroup[] {
-  const [first, last] = [events[0], events.at(-1)]
-  if (!first || !last) return []
-  return [
-    {
-      fromMs: first.atMs,
-      toMs: last.atMs,
-      kind: first.kind,
-      subject: first.subject,
-      observers: first.observer === WORLD ? [] : [...new Set(events.map(({ observer }) => observer))],
-      subjects: new Set(events.map(({ subject }) => subject)).size,
-    },
-  ]
+  return all
 }
 
 export const EVENT_LABELS: Readonly<Record<TimelineKind, string>> = {

@@ -5,8 +5,11 @@ import { MAX_RING_EVENTS, type RingEvent } from '../../../../base/report.ts'
 /** Records the messages and arrival times of the first broadcast, for the HTML report. */
 export class Recording {
   readonly #events: RingEvent[] = []
-  readonly #reachedAt: number[] = []
-  #leftOut = 0
+  /**
+   * The times of all first deliveries, in order. A restarted node that receives the broadcast again is counted again.
+   */
+  readonly reachedAt: number[] = []
+  leftOut = 0
   readonly #keepsEvents: boolean
 
   constructor(keepsEvents: boolean) {
@@ -22,23 +25,12 @@ export class Recording {
     },
     delivery: (atMs, node, from, broadcast) => {
       if (broadcast !== 0) return
-      this.#reachedAt.push(atMs)
+      this.reachedAt.push(atMs)
       if (node !== from) this.#add([atMs, from, node, 'new', 'has'])
     },
     membership: (atMs, node, up) => {
       this.#add([atMs, -1, node, up ? 'comes' : 'goes', up ? 'lacks' : 'off'])
     },
-  }
-
-  /**
-   * The times of all first deliveries, in order. A restarted node that receives the broadcast again is counted again.
-   */
-  get reachedAt(): readonly number[] {
-    return this.#reachedAt
-  }
-
-  get leftOut(): number {
-    return this.#leftOut
   }
 
   /** Returns the events in chronological order. A first delivery is not also listed as a duplicate. */
@@ -53,7 +45,7 @@ export class Recording {
     if (!this.#keepsEvents) return
     const shownMs = Math.round(atMs * TICKS_PER_MS) / TICKS_PER_MS
     if (this.#events.length < MAX_RING_EVENTS) this.#events.push([shownMs, ...event])
-    else this.#leftOut += 1
+    else this.leftOut += 1
   }
 }
 
