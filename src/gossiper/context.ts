@@ -14,7 +14,7 @@ import { createGossiperApp, listenForPlayers } from './app.ts'
 import { type GossiperAppDeps, wallNanos } from './router.ts'
 import { type PlayerForm, lastWriterForm, readState, siblingsForm } from './player-form.ts'
 import type { GossiperEvents } from './events.ts'
-import { type Board, PlayerBoard } from './player-board.ts'
+import { PlayerBoard } from './player-board.ts'
 import { createGossiperMetrics, type GossiperMetrics } from './metrics.ts'
 import type { GossiperConfig } from './config.ts'
 import { isLoopback } from '../platform/config/parsers.ts'
@@ -59,10 +59,7 @@ export async function openGossiper(deps: GossiperDeps): Promise<OpenedGossiper> 
     lifecycle.opened('data folder', () => lock.release())
   }
   const { board, saved } = await openBoard(deps, createSkipReporter(metrics, log))
-  const client = new PeerClient({
-    ...(tls && { tls }),
-    ...(config.token !== undefined && { token: config.token }),
-  })
+  const client = new PeerClient({ tls, token: config.token })
   lifecycle.opened('connections to peers', () => client.close())
 
   // Set once the server is listening.
@@ -131,11 +128,6 @@ function isUnprotectedLoopback(config: GossiperConfig): boolean {
   return isLoopback(config.host) && config.token === undefined && config.tls === undefined
 }
 
-interface OpenedBoard {
-  readonly board: Board
-  readonly saved: () => Promise<void>
-}
-
 /** Counts every skipped record. A peer repeats its records in each exchange, so each one is logged only once. */
 function createSkipReporter(metrics: GossiperMetrics, log: Logger): (detail: string) => void {
   const logged = new Set<string>()
@@ -149,10 +141,7 @@ function createSkipReporter(metrics: GossiperMetrics, log: Logger): (detail: str
 }
 
 /** Restores the saved players from the journal, and writes all later changes to the journal. */
-async function openBoard(
-  { config, runtime, lifecycle }: GossiperDeps,
-  onSkipped: (detail: string) => void,
-): Promise<OpenedBoard> {
+async function openBoard({ config, runtime, lifecycle }: GossiperDeps, onSkipped: (detail: string) => void) {
   const { id, dataDir, maxDriftMs, conflicts } = config
   const generation = await new Generations(dataDir, () => runtime.wallNowMs()).next()
   let journal: PlayerJournal | undefined

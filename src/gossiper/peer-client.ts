@@ -27,8 +27,8 @@ export class PeerError extends Error {
 export type PeerPort = Pick<PeerClient, 'post'>
 
 export interface PeerClientOptions {
-  readonly tls?: TlsIdentity
-  readonly token?: string
+  readonly tls?: TlsIdentity | undefined
+  readonly token?: string | undefined
 }
 
 const IDLE_SOCKETS_PER_PEER = 2

@@ -60,12 +60,9 @@ export type PlayerMesh = Pick<GossipNode, 'get' | 'update' | 'watch' | 'on'>
  */
 export class PlayerBoard<V> {
   readonly #form: PlayerForm<V>
-  readonly #actor: string
+  readonly #options: BoardOptions<V>
   /** Assigns timestamps to local updates, and rejects remote timestamps that are too far in the future. */
   readonly clock: HybridClock
-  readonly #maxPlayers: number
-  readonly #onChanged: (id: string) => void
-  readonly #onSkipped: (detail: string) => void
   readonly #players = new Map<string, V>()
   #mesh: PlayerMesh | undefined
   #order: readonly string[] | undefined
@@ -73,20 +70,9 @@ export class PlayerBoard<V> {
   #bytes: Uint8Array | undefined
 
   constructor(options: BoardOptions<V>) {
-    const {
-      actor,
-      form,
-      clock,
-      maxPlayers = MAX_PLAYERS,
-      onChanged = () => {},
-      onSkipped = () => {},
-    } = options
-    this.#form = form
-    this.#actor = actor
-    this.clock = clock
-    this.#maxPlayers = maxPlayers
-    this.#onChanged = onChanged
-    this.#onSkipped = onSkipped
+    this.#options = options
+    this.#form = options.form
+    this.clock = options.clock
   }
 
   /** The mesh value type that represents a player. */
@@ -147,7 +133,7 @@ export class PlayerBoard<V> {
     const now = this.clock.now(wallNanos)
     const timestamp = known && known.timestamp >= now ? known.timestamp + 1n : now
     const state = { score, timestamp, ...(kept !== undefined && { metadata: kept }) }
-    const value = this.#form.write(this.#players.get(id), this.#actor, state)
+    const value = this.#form.write(this.#players.get(id), this.#options.actor, state)
     const error = this.#storageError(id, value) ?? this.#sizeError(value)
     if (error !== undefined) return { ok: false, code: 'full', detail: describePlayer(id, error) }
     this.#write(id, value)
@@ -211,7 +197,7 @@ export class PlayerBoard<V> {
     let invalid = 0
     const skipInvalid = (detail: string) => {
       invalid++
-      this.#onSkipped(detail)
+      this.#options.onSkipped?.(detail)
     }
     const read = readState(text, this.#form, source === 'request' ? undefined : skipInvalid)
     if (!read.ok) return read
@@ -250,8 +236,9 @@ export class PlayerBoard<V> {
   /** Every write passes this check, so the board holds only players that peers and the journal can read back. */
   #storageError(id: string, value: V): string | undefined {
     const { type } = this.#form
-    if (!this.#players.has(id) && this.size >= this.#maxPlayers)
-      return `cannot be added: a node stores at most ${this.#maxPlayers} players`
+    const { maxPlayers = MAX_PLAYERS } = this.#options
+    if (!this.#players.has(id) && this.size >= maxPlayers)
+      return `cannot be added: a node stores at most ${maxPlayers} players`
     // Two valid values can have an invalid merge, for example if each claims to replace the other.
     if (type.decode(type.encode(value)) === undefined) return 'would have an invalid state'
     return playerIdError(id)
@@ -263,7 +250,7 @@ export class PlayerBoard<V> {
   }
 
   #skip(id: string, reason: string): undefined {
-    this.#onSkipped(describePlayer(id, reason))
+    this.#options.onSkipped?.(describePlayer(id, reason))
   }
 
   #write(id: string, value: V): void {
@@ -276,7 +263,7 @@ export class PlayerBoard<V> {
     this.#text = undefined
     this.#bytes = undefined
     this.#players.set(id, value)
-    this.#onChanged(id)
+    this.#options.onChanged?.(id)
   }
 
   #publish(id: string, value: V): void {

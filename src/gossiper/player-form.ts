@@ -190,20 +190,8 @@ function readPlayer<V>(value: BigIntJson, form: PlayerForm<V>): Read<V> {
     return { ok: false, detail: 'must have a "score" that is a 64-bit integer' }
   if (typeof timestamp !== 'bigint' || !isTimestamp(timestamp))
     return { ok: false, detail: 'must have a "timestamp" in nanoseconds, from 0 to 2^63-2' }
-  const state = toPlayerState(score, timestamp, metadata)
-  return state.ok ? form.fromJson(state.value, extra) : state
-}
-
-function toPlayerState(
-  score: bigint,
-  timestamp: bigint,
-  metadata: BigIntJson | undefined,
-): Read<PlayerState> {
-  if (metadata === undefined) return { ok: true, value: { score, timestamp } }
+  if (metadata === undefined) return form.fromJson({ score, timestamp }, extra)
   const read = readMetadata(metadata)
   if (!read.ok) return { ok: false, detail: `has "metadata" that ${read.detail}` }
-  return {
-    ok: true,
-    value: { score, timestamp, ...(read.text !== undefined && { metadata: read.text }) },
-  }
+  return form.fromJson({ score, timestamp, ...(read.text !== undefined && { metadata: read.text }) }, extra)
 }

@@ -29,11 +29,6 @@ const LINES_PER_PLAYER = 4
 const LINE = /^(?<sum>[0-9a-f]{8}) (?<text>.*)$/s
 const FILE_MODE = 0o600
 
-interface Waiter {
-  readonly resolve: () => void
-  readonly reject: (error: unknown) => void
-}
-
 /**
  * An append-only log of player states, with one checksummed line per change. Lines are merged on load, so their order
  * does not matter and duplicates are harmless. If a crash truncates a line, that line is skipped. Changes that arrive
@@ -48,7 +43,8 @@ export class PlayerJournal {
   /** True if a failed write may have left a partial line at the end of the file. */
   #isTorn: boolean
   #changed = new Set<string>()
-  #waiting: Waiter[] = []
+  /** Settles when the next batch has been written. Undefined while nobody waits for it. */
+  #waiting: PromiseWithResolvers<void> | undefined
   #flushing: Promise<void> | undefined
 
   private constructor(path: string, source: JournalSource, file: FileHandle, lines: number, isTorn: boolean) {
@@ -86,10 +82,9 @@ export class PlayerJournal {
   /** Resolves when all pending changes are on disk. */
   saved(): Promise<void> {
     if (this.#changed.size === 0 && this.#flushing === undefined) return Promise.resolve()
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ resolve, reject })
-      this.#flushing ??= this.#flush()
-    })
+    this.#waiting ??= Promise.withResolvers()
+    this.#flushing ??= this.#flush()
+    return this.#waiting.promise
   }
 
   async close(): Promise<void> {
@@ -101,19 +96,19 @@ export class PlayerJournal {
   async #flush(): Promise<void> {
     // Yield to the microtask queue, so that changes from the same synchronous call share a batch.
     await Promise.resolve()
-    while (this.#changed.size > 0 || this.#waiting.length > 0) {
+    while (this.#changed.size > 0 || this.#waiting) {
       const ids = this.#changed
       const waiting = this.#waiting
       this.#changed = new Set()
-      this.#waiting = []
+      this.#waiting = undefined
       try {
         if (ids.size > 0) await this.#write(ids)
-        for (const { resolve } of waiting) resolve()
+        waiting?.resolve()
       } catch (error) {
         // Requeue the players that could not be written, so that the next flush retries them.
         for (const id of ids) this.#changed.add(id)
-        for (const { reject } of waiting) reject(error)
-        if (this.#waiting.length === 0) break
+        waiting?.reject(error)
+        if (!this.#waiting) break
       }
     }
     this.#flushing = undefined
@@ -175,16 +170,12 @@ const LOCK_FILE = 'lock'
 /** SQLite's message when another process holds the lock. */
 const LOCKED_MESSAGE = /locked/
 
-export interface FolderLock {
-  release(): void
-}
-
 /**
  * Locks a directory for this process, or throws if another process holds the lock. Node.js has no file locking API, so
  * this function opens an exclusive transaction on an empty SQLite database. Unlike a PID file, the lock is released on
  * a crash and works across containers that share a volume.
  */
-export function lockFolder(folder: string): FolderLock {
+export function lockFolder(folder: string): { release(): void } {
   // Load `node:sqlite` lazily, because importing it prints a warning on Node.js 22.
   const { DatabaseSync } = process.getBuiltinModule('node:sqlite')
   const database = new DatabaseSync(join(folder, LOCK_FILE))
