@@ -41,7 +41,7 @@ interface SeedMessage<Result> {
 
 /** Returns the results sorted by seed. After Ctrl-C, some results are missing. */
 export async function runCampaign<Options, Result>(campaign: Campaign<Options, Result>) {
-  const { from, seeds, describeFailure, logsProgress = false } = campaign
+  const { from, seeds, module, runSeed, options, describeFailure, logsProgress = false } = campaign
   const resultsBySeed = new Map<number, Result>()
   const progress = new Progress(`of ${seeds} seeds`, { logWhenNotTty: logsProgress })
   const onResult = ({ seed, result }: SeedMessage<Result>) => {
@@ -52,13 +52,15 @@ export async function runCampaign<Options, Result>(campaign: Campaign<Options, R
     progress.show(resultsBySeed.size / seeds)
   }
   const step = Math.min(campaign.jobs, seeds)
-  const threads = Array.from({ length: step }, (_, index) =>
-    startThread(campaign, { from: from + index, to: from + seeds - 1, step }, onResult),
-  )
-  const stop = () => threads.forEach(({ worker }) => void worker.terminate())
+  const workers = Array.from({ length: step }, (_, index) => {
+    const range = { from: from + index, to: from + seeds - 1, step }
+    const task: WorkerTask = { module, functionName: runSeed.name, options, ...range }
+    return new Worker(new URL(import.meta.url), { workerData: task }).on('message', onResult)
+  })
+  const stop = () => workers.forEach((worker) => void worker.terminate())
   const release = onStopSignals(stop, stop)
   try {
-    await Promise.all(threads.map(({ ended }) => ended))
+    await Promise.all(workers.map((worker) => once(worker, 'exit')))
   } finally {
     release()
     stop()
@@ -89,17 +91,6 @@ export function repeatCommand(
     return !isValue && !/^--?(seeds?|from|jobs)(=|$)/.test(arg)
   })
   return [...program, ...args, ...more, '--seed', String(seed)].map(shellQuote).join(' ')
-}
-
-function startThread<Options, Result>(
-  { module, runSeed, options }: Campaign<Options, Result>,
-  range: Pick<WorkerTask, 'from' | 'to' | 'step'>,
-  onResult: (message: SeedMessage<Result>) => void,
-) {
-  const task: WorkerTask = { module, functionName: runSeed.name, options, ...range }
-  const worker = new Worker(new URL(import.meta.url), { workerData: task })
-  worker.on('message', onResult)
-  return { worker, ended: once(worker, 'exit') }
 }
 
 async function runWorkerTask({ module, functionName, options, from, to, step }: WorkerTask): Promise<void> {

@@ -70,3 +70,15 @@ function stopWithNpm(): void {
   }, NPM_CHECK_MS)
   timer.unref()
 }
+
+/**
+ * Returns true if the PID belongs to a running process other than this one. After a container restarts, this process
+ * can have the same PID as the process that crashed.
+ */
+export function isOtherProcess(pid: number): boolean {
+  try {
+    return pid > 0 && pid !== process.pid && process.kill(pid, 0)
+  } catch {
+    return false
+  }
+}

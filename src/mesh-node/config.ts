@@ -151,9 +151,7 @@ export function loadNodeConfig(
 ): LoadedNodeConfig {
   const path =
     fromFlags.rawSettings.get('config')?.at(-1)?.text ?? environment[toVariableName('config')]?.trim()
-  const fromFile = path
-    ? readSettingsFile(nodeSettings, path, readFile)
-    : { rawSettings: NO_SETTINGS, problems: [] }
+  const fromFile = path ? readSettingsFile(path, readFile) : { rawSettings: NO_SETTINGS, problems: [] }
   const variables = readRawFromEnvironment(nodeSettings, environment, toVariableName)
   const { values, problems } = readSettings(
     nodeSettings,
@@ -208,11 +206,8 @@ function checkCrossSettingRules(values: Values, invalid: ReadonlySet<string | un
 const LINE =
   /^\s*(?:(?<key>[A-Za-z][\w-]*)\s*=\s*(?:"(?<quoted>[^"]*)"|(?<bare>[^"\s#](?:[^#]|(?<!\s)#)*?)?)\s*)?(?:(?<!\S)#.*)?$/
 
-function readSettingsFile(
-  settings: Settings,
-  path: string,
-  readFile: (path: string) => string,
-): RawSettingsResult {
+function readSettingsFile(path: string, readFile: (path: string) => string): RawSettingsResult {
+  const settings: Settings = nodeSettings
   const rawSettings = new Map<string, RawSetting[]>()
   const problems: SettingProblem[] = []
   for (const [index, line] of readLines(path, readFile, problems).entries()) {

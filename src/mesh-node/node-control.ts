@@ -146,8 +146,11 @@ function eventView(event: NodeEvent, withRounds: boolean, runtime: Runtime): Eve
   switch (event.kind) {
     case 'delta':
       return undefined
-    case 'round':
-      return withRounds ? roundView(event, runtime) : undefined
+    case 'round': {
+      // A round is shown as a trace span, whose duration is the smoothed round-trip time.
+      const round = { peer: event.peer, durationMs: event.roundTripMs, mismatch: event.mismatch }
+      return withRounds ? { event: 'round', ...roundSpan(round, runtime) } : undefined
+    }
     case 'change':
       return { event: 'change', key: event.key, ...(event.value !== undefined && { value: event.value }) }
     case 'broadcast':
@@ -157,13 +160,4 @@ function eventView(event: NodeEvent, withRounds: boolean, runtime: Runtime): Eve
       return { event: kind, ...rest }
     }
   }
-}
-
-/** Formats a gossip round as a trace span. The span's duration is the smoothed round-trip time. */
-function roundView(
-  { peer, roundTripMs, mismatch }: NodeEvent & { readonly kind: 'round' },
-  runtime: Runtime,
-): EventView {
-  const round = { peer, durationMs: roundTripMs, mismatch }
-  return { event: 'round', ...roundSpan(round, runtime) }
 }

@@ -18,7 +18,7 @@ import { runInProcess } from '../../lab/maelstrom/bench/run/in-process.ts'
 import { formatValidity } from '../../lab/maelstrom/bench/report/run-text.ts'
 import { NODE_LOGS, storeRun } from '../../lab/maelstrom/bench/report/store-run.ts'
 import type { Progress } from '../progress.ts'
-import { onStopSignals } from '../signals.ts'
+import { isOtherProcess, onStopSignals } from '../signals.ts'
 import { ENTRY } from '../terminal.ts'
 import type { Nodes, RunCommand } from './options.ts'
 
@@ -204,21 +204,11 @@ export function removeOldFolders(parent = tmpdir()): void {
       ? name.slice(TEMPORARY_PREFIX.length - 1).split('-')
       : []
     const stats = pid === undefined ? undefined : lstatSync(path, { throwIfNoEntry: false })
-    if (!stats?.isDirectory() || isInUse(Number(pid))) return []
+    if (!stats?.isDirectory() || isOtherProcess(Number(pid))) return []
     // Windows has no user IDs, but gives each user a separate temporary folder.
     if (process.getuid && stats.uid !== process.getuid()) return []
     return [{ path, changedMs: stats.mtimeMs }]
   })
   const old = finished.toSorted((a, b) => b.changedMs - a.changedMs).slice(KEPT_TEMPORARY_FOLDERS)
   for (const { path } of old) rmSync(path, { recursive: true, force: true })
-}
-
-/** Whether another process may still write to the folder. */
-function isInUse(pid: number): boolean {
-  try {
-    process.kill(pid, 0)
-    return pid !== process.pid
-  } catch {
-    return false
-  }
 }

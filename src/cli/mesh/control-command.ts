@@ -1,6 +1,5 @@
 import { securitySettings } from '../../mesh-node/config.ts'
 import { address, jsonOrString, keyAndJson, list, wholeNumber } from '../../platform/config/parsers.ts'
-import type { SettingValues } from '../../platform/config/settings.ts'
 import { type Command, type CommandLine, type Flags, parseInput, runCommand } from '../flags.ts'
 import { onStopSignals } from '../signals.ts'
 import { EXIT_FAILED, EXIT_OK, printNotice } from '../terminal.ts'
@@ -48,8 +47,6 @@ const FLAGS = {
   },
   ...securitySettings,
 } satisfies Flags
-
-type FlagValues = SettingValues<typeof FLAGS>
 
 const LIST = Object.entries<{ readonly args?: string; readonly description: string }>(CONTROL_COMMANDS)
   .map(
@@ -152,15 +149,13 @@ export function buildRequest(
       return call('POST', '/leave')
     case 'broadcast':
       return call('POST', '/broadcast', { name: first, payload: payload(), ttl: flags.ttl })
-    case 'query':
-      return call('POST', '/query', { name: first, payload: payload(), ...queryOptions(flags) })
+    case 'query': {
+      const to = flags.to.length === 0 ? undefined : flags.to.flat()
+      return call('POST', '/query', { name: first, payload: payload(), to, timeout_ms: flags.timeoutMs })
+    }
     case 'watch':
       return { kind: 'stream', path: `/watch${prefix}` }
     default:
       return { kind: 'stream', path: flags.rounds ? '/events?rounds=true' : '/events' }
   }
-}
-
-function queryOptions({ to, timeoutMs }: FlagValues) {
-  return { to: to.length === 0 ? undefined : to.flat(), timeout_ms: timeoutMs }
 }

@@ -16,9 +16,7 @@ export interface OpenedLayer {
 }
 
 /** Loads the cluster's secret or certificates. On failure, throws a `UsageError` that identifies the invalid flag. */
-export async function openLayer(
-  settings: Pick<SettingValues<typeof securitySettings>, keyof typeof securitySettings>,
-): Promise<OpenedLayer> {
+export async function openLayer(settings: SettingValues<typeof securitySettings>): Promise<OpenedLayer> {
   const { cluster, secretFile, tlsKey: keyFile, tlsCert: certFile, tlsCa: caFile } = settings
   const hasCertificates = [keyFile, certFile, caFile].some((file) => file !== undefined)
   if (secretFile !== undefined) {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { hasStore, listFolder, LOCK_FILE, VERSION_FILE } from '../../backend/storage/embedded/data-file.ts'
 import type { HostPort } from '../../mesh/transport/addresses.ts'
-import { type Environment, isSet } from '../../platform/config/env.ts'
+import { type Environment, getOrDefault, isSet } from '../../platform/config/env.ts'
 
 // Preflight checks for `gamemesh up`.
 
@@ -99,15 +99,11 @@ export function cassandraVariables(environment: Environment): string[] {
 /** Returns a warning if Cassandra variables are set, because the local servers ignore them. */
 export function unusedVariables(environment: Environment): string | undefined {
   const set = cassandraVariables(environment)
-  if (isSet(environment, 'STORAGE') && !isEmbedded(environment['STORAGE'])) set.unshift('STORAGE')
+  if (getOrDefault(environment, 'STORAGE', 'embedded').toLowerCase() !== 'embedded') set.unshift('STORAGE')
   if (set.length === 0) return undefined
   const [verb, pronoun] = set.length === 1 ? ['is', 'it'] : ['are', 'them']
   return (
     `${set.join(', ')} ${verb} set, but the three local servers do not use ${pronoun}: they keep sessions in an embedded ` +
     'store; "npm start" with CASSANDRA_HOSTS set starts one server on Cassandra'
   )
-}
-
-function isEmbedded(value: string | undefined): boolean {
-  return value?.trim().toLowerCase() === 'embedded'
 }

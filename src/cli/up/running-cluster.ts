@@ -2,6 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { errorMessage } from '../../base/errors.ts'
 import { isInteger, isObject, tryParseJson } from '../../base/exact-json.ts'
 import { type Environment, getOrDefault } from '../../platform/config/env.ts'
+import { isOtherProcess } from '../signals.ts'
 import { printNotice } from '../terminal.ts'
 
 /** `gamemesh up` writes this file to its working directory, so that other commands can find the cluster. */
@@ -52,17 +53,5 @@ function readRunningFile(): unknown {
     return tryParseJson(readFileSync(RUNNING_FILE, 'utf8'))
   } catch {
     return undefined
-  }
-}
-
-/**
- * Returns true if the PID belongs to a running process other than this one. After a container restarts, this process
- * can have the same PID as the process that crashed.
- */
-function isOtherProcess(pid: number): boolean {
-  try {
-    return pid > 0 && pid !== process.pid && process.kill(pid, 0)
-  } catch {
-    return false
   }
 }
