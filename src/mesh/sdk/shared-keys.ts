@@ -2,9 +2,9 @@ import { OverloadedError } from '../../base/errors.ts'
 import type { SetTimer } from '../../base/runtime-port.ts'
 import { sameBytes } from '../crdt/encoding.ts'
 import { HybridClock, type Stamp } from '../crdt/hlc.ts'
+import type { Engine } from '../engine/engine.ts'
 import type { Command, MeshEvent } from '../engine/port.ts'
 import { hash32 } from '../wire/hash32.ts'
-import type { View } from '../shared/cell.ts'
 import {
   type SharedChange,
   type SharedOutcome,
@@ -23,15 +23,10 @@ const DEFAULT_MAX_UNWRITTEN = 50_000
 export const ADOPTER_ONLY_MS = 10_000
 const MAINTENANCE_INTERVAL_MS = 1_000
 
-export interface KeySpaces {
-  get(owner: string, key: string): Entry | undefined
-  entries(owner: string): Iterable<Entry>
-}
-
 export interface SharedKeysOptions {
   readonly self: string
   readonly types: Iterable<ValueType<unknown>>
-  readonly spaces: () => KeySpaces
+  readonly spaces: () => Pick<Engine, 'get' | 'entries'>
   readonly command: (command: Command) => void
   readonly arm: SetTimer
   readonly wallMs: () => number
@@ -49,7 +44,6 @@ export interface SharedKeysOptions {
  */
 export class SharedKeys {
   readonly #options: SharedKeysOptions
-  readonly #maxUnwritten: number
   readonly #values: SharedValues
   /** Live members, including this node. */
   readonly #live: Set<string>
@@ -67,15 +61,9 @@ export class SharedKeys {
   #unreportedRejections = 0
 
   constructor(options: SharedKeysOptions) {
-    const { self, types, clock = new HybridClock(), maxUnwritten = DEFAULT_MAX_UNWRITTEN } = options
+    const { self, types, clock = new HybridClock(), onUnreadable } = options
     this.#options = options
-    this.#maxUnwritten = maxUnwritten
-    this.#values = new SharedValues({
-      self,
-      types: new ValueTypes(types),
-      clock,
-      onUnreadable: options.onUnreadable,
-    })
+    this.#values = new SharedValues({ self, types: new ValueTypes(types), clock, onUnreadable })
     this.#live = new Set([self])
   }
 
@@ -89,20 +77,9 @@ export class SharedKeys {
     this.#disarm = undefined
   }
 
-  view(key: string): View | undefined {
-    return this.#values.getView(key)
-  }
-
-  get<T>(key: string, type: ValueType<T>): T | undefined {
-    return this.#values.get(key, type)
-  }
-
-  keys(prefix?: string): string[] {
-    return this.#values.keys(prefix)
-  }
-
-  get size(): number {
-    return this.#values.size
+  /** Read-only, because every write must also reach the engine. */
+  get values(): Pick<SharedValues, 'get' | 'getView' | 'keys' | 'size' | 'waiting'> {
+    return this.#values
   }
 
   change<T>(key: string, type: ValueType<T>, change: (current: T | undefined, stamp: Stamp) => T): void {
@@ -120,11 +97,6 @@ export class SharedKeys {
 
   get unwritten(): number {
     return this.#unwritten.size
-  }
-
-  /** The number of entries deferred because their timestamps are too far in the future. */
-  get early(): number {
-    return this.#values.waiting
   }
 
   handle(event: MeshEvent): void {
@@ -254,12 +226,13 @@ export class SharedKeys {
   }
 
   #checkCapacity(): void {
-    if (this.#unwritten.size < this.#maxUnwritten) return
+    const { maxUnwritten = DEFAULT_MAX_UNWRITTEN } = this.#options
+    if (this.#unwritten.size < maxUnwritten) return
 
     // Report a burst as one command, so that rejected writes cannot fill the engine's input queue.
     if (this.#unreportedRejections === 0) this.#options.arm(0, () => this.#reportRejections())
     this.#unreportedRejections++
-    throw new OverloadedError(`the write queue is full (${this.#maxUnwritten} keys); reduce the write rate`)
+    throw new OverloadedError(`the write queue is full (${maxUnwritten} keys); reduce the write rate`)
   }
 
   #reportRejections(): void {

@@ -49,11 +49,11 @@ describe("a departed owner's value that the designated adopter never received", 
     clock.nowMs += ADOPTER_ONLY_MS - 1
     keys.maintain()
     expect(localEntries.size).toBe(0)
-    expect(keys.get('k', gCounter)?.value).toBe(1)
+    expect(keys.values.get('k', gCounter)?.value).toBe(1)
     clock.nowMs += 1
     keys.maintain()
     expect(localEntries.get('k')?.kind).toBe('value')
-    expect(keys.get('k', gCounter)?.value).toBe(1)
+    expect(keys.values.get('k', gCounter)?.value).toBe(1)
   })
 })
 
@@ -66,7 +66,7 @@ describe("a peer's shared value under a reserved key", () => {
     for (const entry of writer.localEntries.values()) keys.handle({ kind: 'entry', owner: 'gone', entry })
     keys.memberDeparted('gone')
     keys.maintain()
-    expect([keys.keys(), localEntries.size]).toEqual([[], 0])
+    expect([keys.values.keys(), localEntries.size]).toEqual([[], 0])
   })
 })
 

@@ -90,13 +90,13 @@ export class KeyPrograms {
 
   /** Returns a process's values, formatted as strings. */
   valuesAt(node: SimNode): Map<string, string> {
-    const keys = this.#keys.get(node)?.keys() ?? []
+    const keys = this.#keys.get(node)?.values.keys() ?? []
     return new Map(keys.map((key) => [key, this.valueAt(node, key) ?? '']))
   }
 
   /** Returns null if the key has no value. */
   valueAt(node: SimNode, key: string): string | null {
-    const value = readableValue(this.#keys.get(node)?.view(key)?.value)
+    const value = readableValue(this.#keys.get(node)?.values.getView(key)?.value)
     if (value === undefined) return null
     return typeof value === 'string' ? value : JSON.stringify(value)
   }
