@@ -4,7 +4,7 @@ import { networkInterfaces } from 'node:os'
 import { errorMessage, isError } from '../../base/errors.ts'
 import { type RandomStream, seededStream } from '../../base/rng.ts'
 import type { HybridClock } from '../crdt/hlc.ts'
-import { type EngineConfig, presetConfig } from '../engine/config.ts'
+import { presetConfig } from '../engine/config.ts'
 import { formatAddress, networkMismatch, type NetworkType, parseAddress } from '../transport/addresses.ts'
 import { type HostTimers, systemTimers } from '../transport/host.ts'
 import { plainLayer, type SocketLayer } from '../transport/socket-layer.ts'
@@ -34,21 +34,18 @@ export interface NodeEnvironment {
 
 const MAX_SEED = 2 ** 47
 
-function systemEnvironment(): NodeEnvironment {
-  const random = seededStream(randomInt(MAX_SEED), 'gossip')
-  return { timers: systemTimers, wallMs: () => Date.now(), random }
-}
-
 /** Starts a node and resolves once it is listening. The node forms a single-member mesh until it joins another node. */
 export async function createNode(
   userOptions: NodeOptions,
   overrides: Partial<NodeEnvironment> = {},
 ): Promise<GossipNode> {
   const options = userOptions.listen === undefined ? localConfig(userOptions) : userOptions
-  const config = engineConfig(options)
+  const { preset = 'local', engine, cluster } = options
+  const config = presetConfig(preset, { ...engine, ...(cluster !== undefined && { cluster }) })
   checkIdentifier('name', options.name, isName, MAX_NAME_LENGTH)
   checkIdentifier('cluster', config.cluster, isCluster, MAX_CLUSTER_LENGTH)
-  const environment = { ...systemEnvironment(), ...overrides }
+  const random = seededStream(randomInt(MAX_SEED), 'gossip')
+  const environment = { timers: systemTimers, wallMs: () => Date.now(), random, ...overrides }
   const layer = await createSocketLayer(options, config.cluster)
   const transport = overrides.transport ?? tcp(options, config.cluster, layer, environment.random)
   const generations = new Generations(options.dataDir, environment.wallMs)
@@ -61,10 +58,6 @@ export async function createNode(
     throw startError(error, options.listen)
   }
   return node
-}
-
-function engineConfig({ preset = 'local', engine, cluster }: NodeOptions): EngineConfig {
-  return presetConfig(preset, { ...engine, ...(cluster !== undefined && { cluster }) })
 }
 
 function tcp(options: NodeOptions, cluster: string, layer: SocketLayer, random: RandomStream): TcpTransport {

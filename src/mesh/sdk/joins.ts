@@ -25,9 +25,7 @@ export interface JoinDeps {
 }
 
 type Seed =
-  | { readonly kind: 'pending' }
-  | { readonly kind: 'accepted' }
-  | { readonly kind: 'self' }
+  | { readonly kind: 'pending' | 'accepted' | 'self' }
   | { readonly kind: 'unreachable'; readonly reason: string }
   | { readonly kind: 'rejected'; readonly code: JoinFailureCode; readonly detail: string }
 
@@ -77,7 +75,7 @@ export class Joins {
     const { timeoutMs = DEFAULT_JOIN_TIMEOUT_MS, keepTrying = false } = options
     const seeds = new Map(others.map((address): [string, Seed] => [address, { kind: 'pending' }]))
     const open: PendingJoin = { seeds, disarm: () => {}, isSettling: false, resolve, reject }
-    if (!keepTrying) open.disarm = this.#deps.arm(timeoutMs, () => this.#onTimeout(open))
+    if (!keepTrying) open.disarm = this.#deps.arm(timeoutMs, () => this.#fail(open))
     this.#open.add(open)
     // Skip malformed addresses, because the engine cannot encode them in a frame.
     this.#deps.startJoining(others.filter(isAddress))
@@ -134,38 +132,28 @@ export class Joins {
     const hasPending = seeds.some(
       ([address, { kind }]) => kind === 'pending' && !this.#deps.isMember(address),
     )
-    const contacted = this.#contacted(open)
-    if (contacted > 0 && !hasPending) return this.#close(open, () => open.resolve(contacted))
-    if (contacted > 0) return this.#settle(open)
+    const isAccepted = seeds.some(([, { kind }]) => kind === 'accepted')
+    if (isAccepted) return hasPending ? this.#settle(open) : this.#succeed(open)
     if (seeds.every(([, { kind }]) => kind === 'self')) return this.#close(open, () => open.resolve(0))
     if (seeds.every(([, { kind }]) => kind === 'rejected' || kind === 'self')) this.#fail(open)
-  }
-
-  /**
-   * Counts the seeds that accepted the join. Once any seed has accepted, a seed that has not responded also counts if
-   * it is a member of the same mesh.
-   */
-  #contacted(open: PendingJoin): number {
-    const seeds = [...open.seeds]
-    if (!seeds.some(([, { kind }]) => kind === 'accepted')) return 0
-    return seeds.filter(
-      ([address, { kind }]) => kind === 'accepted' || (kind !== 'rejected' && this.#deps.isMember(address)),
-    ).length
   }
 
   #settle(open: PendingJoin): void {
     if (open.isSettling) return
     open.isSettling = true
     open.disarm()
-    open.disarm = this.#deps.arm(SETTLE_MS, () =>
-      this.#close(open, () => open.resolve(this.#contacted(open))),
-    )
+    open.disarm = this.#deps.arm(SETTLE_MS, () => this.#succeed(open))
   }
 
-  #onTimeout(open: PendingJoin): void {
-    const contacted = this.#contacted(open)
-    if (contacted > 0) this.#close(open, () => open.resolve(contacted))
-    else this.#fail(open)
+  /**
+   * Resolves with the number of seeds that accepted the join. A seed that has not responded also counts if it is a
+   * member of the same mesh.
+   */
+  #succeed(open: PendingJoin): void {
+    const contacted = [...open.seeds].filter(
+      ([address, { kind }]) => kind === 'accepted' || (kind !== 'rejected' && this.#deps.isMember(address)),
+    )
+    this.#close(open, () => open.resolve(contacted.length))
   }
 
   #fail(open: PendingJoin): void {

@@ -1,6 +1,5 @@
 import { errorMessage, OverloadedError } from '../../base/errors.ts'
 import type { SetTimer } from '../../base/runtime-port.ts'
-import { MAX_VALUE_BYTES } from '../wire/limits.ts'
 import { type Body, checkName, encodeBody, Payload } from './messages.ts'
 
 export const MAX_OPEN_QUERIES = 1_000
@@ -26,20 +25,16 @@ export class Query implements AsyncIterable<QueryResponse> {
 
   /** Resolves when all members have responded or the query times out. */
   async collect(): Promise<QueryResult> {
-    for (;;) {
-      if (this.#silent) return { responses: [...this.#responses], silent: this.#silent }
-      await this.#next.promise
-    }
+    while (!this.#silent) await this.#next.promise
+    return { responses: [...this.#responses], silent: this.#silent }
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<QueryResponse, void, void> {
-    for (let index = 0; ;) {
+    for (let index = 0; ; index++) {
+      while (index === this.#responses.length && !this.#silent) await this.#next.promise
       const response = this.#responses[index]
-      if (response) {
-        index++
-        yield response
-      } else if (this.#silent) return
-      else await this.#next.promise
+      if (!response) return
+      yield response
     }
   }
 
@@ -179,5 +174,5 @@ export class QueryHandlers {
 
 function failure(reason: string): EncodedResponse {
   const bytes = new TextEncoder().encode(reason.slice(0, MAX_FAILURE_LENGTH).toWellFormed())
-  return { ok: false, bytes: bytes.subarray(0, MAX_VALUE_BYTES) }
+  return { ok: false, bytes }
 }

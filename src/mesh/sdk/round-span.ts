@@ -11,21 +11,14 @@ export interface EndedRound {
 }
 
 /** A trace span that uses OpenTelemetry's field names. */
-export interface RoundSpan {
-  readonly name: 'gossip.round'
-  readonly trace_id: string
-  readonly span_id: string
-  readonly start_time: string
-  readonly end_time: string
-  readonly attributes: Readonly<Record<string, string | number | boolean>>
-}
+export type RoundSpan = ReturnType<typeof roundSpan>
 
 const MICROSECONDS_PER_MS = 1_000
 /** A trace ID has 32 hex digits, like a UUID, and a span ID has half as many. */
 const SPAN_ID_DIGITS = 16
 
 /** Creates the span for an exchange that has just ended. */
-export function roundSpan(round: EndedRound, runtime: Runtime): RoundSpan {
+export function roundSpan(round: EndedRound, runtime: Runtime) {
   const { peer, durationMs, mismatch, failure } = round
   const endMs = runtime.wallNowMs()
   const hexId = () => runtime.newId().replaceAll('-', '')
