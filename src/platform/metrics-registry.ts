@@ -15,6 +15,8 @@ const EVENT_LOOP_SAMPLE_MS = 50
  */
 const SCRAPE_WINDOW_MS = 50
 
+type MetricKind = typeof Counter<string> | typeof Gauge<string>
+type Values<Label extends string> = () => Iterable<readonly [labels: Record<Label, string>, amount: number]>
 type ValuesByLabel = Iterable<readonly [value: string, amount: number]>
 
 /**
@@ -32,6 +34,24 @@ export function createRegistry(prefix: string, defaultLabels: Readonly<Record<st
     pending = undefined
     return registry.metrics()
   }
+  function withLabels(kind: MetricKind) {
+    return <Label extends string>(name: string, help: string, labelNames: Label[], values: Values<Label>) => {
+      const metric = new kind({
+        ...common(name, help),
+        labelNames,
+        collect() {
+          metric.reset()
+          for (const [labels, amount] of values()) metric.inc({ ...labels }, amount)
+        },
+      })
+    }
+  }
+  function withOneLabel(kind: MetricKind) {
+    return (name: string, help: string, label: string, values: () => ValuesByLabel) =>
+      withLabels(kind)(name, help, [label], () =>
+        Array.from(values(), ([value, amount]) => [{ [label]: value }, amount] as const),
+      )
+  }
   return {
     counter: <Label extends string = never>(name: string, help: string, ...labelNames: Label[]) =>
       new Counter({ ...common(name, help), labelNames }),
@@ -46,44 +66,12 @@ export function createRegistry(prefix: string, defaultLabels: Readonly<Record<st
       const gauge: Gauge = new Gauge({ ...common(name, help), collect: () => gauge.set(value()) })
     },
     /** Registers a gauge that has one label. The gauge's values are read on each scrape. */
-    gauges: (name: string, help: string, label: string, values: () => ValuesByLabel) =>
-      registerLabeledMetric(Gauge, common(name, help), label, values),
+    gauges: withOneLabel(Gauge),
     /** Like `gauges`, but with several labels. */
-    multiLabelGauges: <Label extends string>(
-      name: string,
-      help: string,
-      labelNames: Label[],
-      values: () => Iterable<readonly [labels: Record<Label, string>, amount: number]>,
-    ) => {
-      const gauge: Gauge = new Gauge<string>({
-        ...common(name, help),
-        labelNames,
-        collect() {
-          gauge.reset()
-          for (const [labels, amount] of values()) gauge.set({ ...labels }, amount)
-        },
-      })
-    },
+    multiLabelGauges: withLabels(Gauge),
     /** Like `gauges`, but registers a counter. The caller keeps the counts. */
-    counters: (name: string, help: string, label: string, values: () => ValuesByLabel) =>
-      registerLabeledMetric(Counter, common(name, help), label, values),
+    counters: withOneLabel(Counter),
     list: () => registry.getMetricsAsArray(),
     text: async () => ({ contentType: registry.contentType, text: await (pending ??= render()) }),
   }
-}
-
-function registerLabeledMetric(
-  kind: typeof Counter<string> | typeof Gauge<string>,
-  common: { readonly name: string; readonly help: string; readonly registers: Registry[] },
-  label: string,
-  values: () => ValuesByLabel,
-): void {
-  const metric = new kind({
-    ...common,
-    labelNames: [label],
-    collect() {
-      metric.reset()
-      for (const [value, amount] of values()) metric.inc({ [label]: value }, amount)
-    },
-  })
 }

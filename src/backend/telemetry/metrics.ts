@@ -121,21 +121,12 @@ export function createMetrics(
     dataDiscarded: (kind) => discards.inc({ kind }),
     storeOperationFinished: (operation, outcome, seconds) =>
       storeDuration.observe({ operation, outcome }, seconds),
-    observe({
-      activeSessions,
-      liveFeeds,
-      feedsByClient,
-      storeLimit,
-      canRenewLease,
-      health,
-      regionAvailability,
-      regionsAlive,
-      breakersOpen,
-    }) {
+    observe(sources) {
+      const { storeLimit, health, regionAvailability, regionsAlive, breakersOpen } = sources
       gauge(
         'can_renew_lease',
         'Whether this server can renew its lease (1) or not (0). A renewal fails while the store rejects new rows.',
-        () => Number(canRenewLease()),
+        () => Number(sources.canRenewLease()),
       )
       gauges('unhealthy', 'Whether this server is unhealthy (1) or not (0), by reason.', 'reason', () =>
         Object.keys(HEALTH_PROBLEMS).map((reason) => [reason, Number(reason === health.problem)] as const),
@@ -154,17 +145,17 @@ export function createMetrics(
         'priority',
         () => storeLimit.count('shed'),
       )
-      gauge('live_feeds', 'Open WebSockets that stream session updates from this server.', liveFeeds)
+      gauge('live_feeds', 'Open WebSockets that stream session updates from this server.', sources.liveFeeds)
       multiLabelGauges(
         'client_sockets',
         'Authenticated WebSockets, by the name and minor version that their client reported.',
         ['client', 'version'],
-        feedsByClient,
+        sources.feedsByClient,
       )
       gauge(
         'active_sessions',
         "Active sessions in this server's region, or NaN if the count is unavailable.",
-        () => activeSessions() ?? Number.NaN,
+        () => sources.activeSessions() ?? Number.NaN,
       )
       gauges(
         'region_available',

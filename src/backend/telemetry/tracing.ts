@@ -13,7 +13,7 @@ import {
   type Tracer,
 } from '@opentelemetry/api'
 import type { Logger } from '../../base/logger-port.ts'
-import type { BackgroundTracer, Span, SpanAttributes, TraceContext } from '../../base/tracer-port.ts'
+import type { BackgroundTracer, Span, TraceContext } from '../../base/tracer-port.ts'
 import type { RequestTracer } from '../../platform/http/middleware/request-context.ts'
 import { type Environment, copyToProcessEnv } from '../../platform/config/env.ts'
 import type { ServerConfig } from '../config/server-config.ts'
@@ -79,8 +79,11 @@ export function openTracing(
   const shouldSample = traceSampler(variables, log)
   return {
     tracer: {
-      start: (route, parent, isTracedByMain) =>
-        shouldSample(isTracedByMain) ? startRequest(tracer, route, parent) : undefined,
+      start({ method, path }, parent, isTracedByMain) {
+        if (!shouldSample(isTracedByMain)) return undefined
+        const attributes = { 'http.request.method': method, 'http.route': path }
+        return startSpan(tracer, `${method} ${path}`, { kind: SpanKind.SERVER, attributes }, parent)
+      },
       resume: (name, parent, attributes) =>
         shouldSample(true)
           ? startSpan(tracer, name, { kind: SpanKind.CLIENT, attributes }, parent)
@@ -119,15 +122,6 @@ function createSpanProcessor(variables: Environment): BatchSpanProcessor {
   })
 }
 
-function startRequest(
-  tracer: Tracer,
-  { method, path }: { readonly method: string; readonly path: string },
-  parent: TraceContext | undefined,
-): Span | undefined {
-  const attributes = { 'http.request.method': method, 'http.route': path }
-  return startSpan(tracer, `${method} ${path}`, { kind: SpanKind.SERVER, attributes }, parent)
-}
-
 /** Starts a span. Returns undefined if an environment variable has disabled the SDK. */
 function startSpan(
   tracer: Tracer,
@@ -137,7 +131,7 @@ function startSpan(
 ): Span | undefined {
   const context = parent ? trace.setSpanContext(ROOT_CONTEXT, spanContext(parent)) : ROOT_CONTEXT
   const span = tracer.startSpan(name, options, context)
-  return span.isRecording() ? new TracedSpan(tracer, span, parent?.tracestate) : undefined
+  return span.isRecording() ? wrapSpan(tracer, span, parent?.tracestate) : undefined
 }
 
 function spanContext({ traceparent }: TraceContext): SpanContext {
@@ -145,32 +139,23 @@ function spanContext({ traceparent }: TraceContext): SpanContext {
   return { traceId, spanId, traceFlags: TraceFlags.SAMPLED, isRemote: true }
 }
 
-class TracedSpan implements Span {
-  readonly traceId: string
-  readonly trace: TraceContext
-  readonly #tracer: Tracer
-  readonly #span: SdkSpan
-
-  constructor(tracer: Tracer, span: SdkSpan, tracestate: string | undefined) {
-    const { traceId, spanId } = span.spanContext()
-    this.traceId = traceId
-    this.trace = {
+function wrapSpan(tracer: Tracer, span: SdkSpan, tracestate: string | undefined): Span {
+  const { traceId, spanId } = span.spanContext()
+  return {
+    traceId,
+    trace: {
       traceparent: `00-${traceId}-${spanId}-01`,
       ...(tracestate !== undefined && { tracestate }),
-    }
-    this.#tracer = tracer
-    this.#span = span
-  }
-
-  startCall(name: string, attributes: SpanAttributes = {}): Span {
-    const context = trace.setSpan(ROOT_CONTEXT, this.#span)
-    const span = this.#tracer.startSpan(name, { kind: SpanKind.CLIENT, attributes }, context)
-    return new TracedSpan(this.#tracer, span, this.trace.tracestate)
-  }
-
-  end(attributes: SpanAttributes, hasFailed: boolean): void {
-    if (hasFailed) this.#span.setStatus({ code: SpanStatusCode.ERROR })
-    this.#span.setAttributes(attributes).end()
+    },
+    startCall(name, attributes = {}) {
+      const context = trace.setSpan(ROOT_CONTEXT, span)
+      const call = tracer.startSpan(name, { kind: SpanKind.CLIENT, attributes }, context)
+      return wrapSpan(tracer, call, tracestate)
+    },
+    end(attributes, hasFailed) {
+      if (hasFailed) span.setStatus({ code: SpanStatusCode.ERROR })
+      span.setAttributes(attributes).end()
+    },
   }
 }
 
