@@ -1,4 +1,5 @@
 import { type Parser, peerAddress, quote } from '../../platform/config/parsers.ts'
+import { KEYSPACE } from '../storage/cassandra/options.ts'
 
 /** The options of `CREATE KEYSPACE … WITH replication`. */
 export type Replication = Readonly<Record<string, string | number>>
@@ -6,8 +7,6 @@ export type Replication = Readonly<Record<string, string | number>>
 const DEFAULT_PORT = 9042
 const MAX_CONTACT_POINTS = 64
 const MAX_REPLICAS = 99
-/** Cassandra limits keyspace names to 48 characters. */
-const KEYSPACE = /^[A-Za-z][A-Za-z0-9_]{0,47}$/
 /** Data center names must not contain quotes, because the names are interpolated into CQL strings. */
 const DATA_CENTER_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/
 
@@ -46,25 +45,16 @@ export const replication: Parser<Replication> = (value) => {
   options.delete('class')
   const optionNames = [...options.keys()]
   const hasNoDuplicates = optionNames.length + 1 === pairs.length
-  if (
-    !hasNoDuplicates ||
-    !(strategy === 'SimpleStrategy'
-      ? hasOnlyReplicationFactor(optionNames)
-      : isNetworkTopology(strategy, optionNames))
-  ) {
+  if (!hasNoDuplicates || !acceptsOptions(strategy, optionNames))
     throw new Error(`${quote(value)} is not a valid replication setting; ${REPLICATION_HINT}`)
-  }
   return {
     class: strategy,
     ...Object.fromEntries([...options].map(([name, count]) => [name, parseReplicaCount(name, count)])),
   }
 }
 
-function hasOnlyReplicationFactor(names: readonly string[]): boolean {
-  return names.length === 1 && names[0] === 'replication_factor'
-}
-
-function isNetworkTopology(strategy: string, names: readonly string[]): boolean {
+function acceptsOptions(strategy: string, names: readonly string[]): boolean {
+  if (strategy === 'SimpleStrategy') return names.length === 1 && names[0] === 'replication_factor'
   return (
     strategy === 'NetworkTopologyStrategy' &&
     names.length > 0 &&
@@ -85,7 +75,7 @@ type Pair = readonly [name: string, value: string]
 function parseShortForm(value: string): Pair[] {
   const [strategy = '', ...rest] = value.split(':')
   const counts = rest.join(':').split(',')
-  return [['class', strategy], ...counts.map((count): Pair => parsePair(count))]
+  return [['class', strategy], ...counts.map(parsePair)]
 }
 
 function parsePair(count: string): Pair {
@@ -93,13 +83,12 @@ function parsePair(count: string): Pair {
   return number.length === 0 ? ['replication_factor', name] : [name, number.join('=')]
 }
 
+/** A malformed map has no pairs, so it is rejected for its lack of a strategy. */
 function parseCqlMap(value: string): Pair[] {
   try {
-    const map: unknown = JSON.parse(value.replaceAll("'", '"'))
-    if (typeof map === 'object' && map !== null)
-      return Object.entries(map).map(([name, option]) => [name, String(option)])
+    const map: object = JSON.parse(value.replaceAll("'", '"'))
+    return Object.entries(map).map(([name, option]) => [name, String(option)])
   } catch {
-    // Invalid JSON falls through to the error below.
+    return []
   }
-  throw new Error(`${quote(value)} is not a valid replication setting; ${REPLICATION_HINT}`)
 }

@@ -2,7 +2,7 @@ import { accessSync, constants, statSync } from 'node:fs'
 import { errorMessage } from '../../base/errors.ts'
 import type { Queues } from '../matchmaking/queue.ts'
 import { MAIN_REGION } from '../regions/region.ts'
-import { type Environment, isSet } from '../../platform/config/env.ts'
+import type { Environment } from '../../platform/config/env.ts'
 import type { SettingProblem } from '../../platform/config/settings.ts'
 import { checkGameFolder } from './game-folder.ts'
 import type { CleanEnv, VariableName } from './variables.ts'
@@ -116,17 +116,14 @@ function isUnsafeLocalSerial(env: Partial<CleanEnv>): boolean {
 
 /** Returns a problem for each configured TLS file that this process cannot read. */
 export function findUnreadableFiles(environment: Environment): SettingProblem[] {
-  return TLS_FILES.filter((variable) => isSet(environment, variable)).flatMap((variable) => {
-    const message = checkReadable((environment[variable] ?? '').trim())
-    return message === undefined ? [] : [{ source: variable, message }]
+  return TLS_FILES.flatMap((source) => {
+    const path = environment[source]?.trim()
+    if (!path) return []
+    try {
+      accessSync(path, constants.R_OK)
+      return statSync(path).isFile() ? [] : { source, message: `${path} is not a file` }
+    } catch (error) {
+      return { source, message: `the file cannot be read: ${errorMessage(error)}` }
+    }
   })
-}
-
-function checkReadable(path: string): string | undefined {
-  try {
-    accessSync(path, constants.R_OK)
-    return statSync(path).isFile() ? undefined : `${path} is not a file`
-  } catch (error) {
-    return `the file cannot be read: ${errorMessage(error)}`
-  }
 }

@@ -83,3 +83,7 @@ export const webhookSecrets: Parser<readonly string[]> = (value) => {
     `must be a base64 secret of at least ${MIN_WEBHOOK_KEY_BYTES} bytes, or two such secrets separated by a comma; generate a secret with \`openssl rand -base64 32\``,
   )
 }
+
+export function toMs(seconds: number): number {
+  return Math.round(seconds * 1000)
+}

@@ -6,9 +6,11 @@ import { quote } from '../../platform/config/parsers.ts'
 import { MAX_MATCH_PLAYERS } from '../matches/match-config.ts'
 import { queueDigest } from '../matchmaking/queue-digests.ts'
 import type { Queue, Queues } from '../matchmaking/queue.ts'
+import { bundleRules } from '../rules-vm/bundle-rules.ts'
+import { compileRules } from '../rules-vm/vm-rules.ts'
 import { devHooks } from './dev-hooks.ts'
+import { toMs } from './parsers.ts'
 import { type FieldName, type FieldValues, integer, QUEUE_FIELDS } from './queue-fields.ts'
-import { loadRules } from './rules-module.ts'
 
 const FILE_IN_FOLDER = 'queues.json'
 const MAX_FILE_BYTES = 1024 * 1024
@@ -69,6 +71,15 @@ export function readQueueFile(path: string): QueueFile {
   return { queues, errors }
 }
 
+function loadRules(path: string, report: (message: string) => void): Queue['rules'] {
+  try {
+    return devHooks.loadRules?.(path) ?? compileRules(bundleRules(path))
+  } catch (error) {
+    report(`the rules module ${path} cannot be loaded: ${errorMessage(error).split('\n')[0]}`)
+    return undefined
+  }
+}
+
 /** Parses one queue. An invalid setting is replaced with its default, so that validation can continue. */
 function parseQueue(
   name: string,
@@ -127,8 +138,4 @@ function parseQueue(
   for (const key of Object.keys(settings))
     if (!knownKeys.includes(key)) report(`${quote(key)} is not a setting; use ${knownKeys.join(', ')}`)
   return { ...queue, digest: queueDigest(settings, queue.rules?.digest) }
-}
-
-function toMs(seconds: number): number {
-  return Math.round(seconds * 1000)
 }

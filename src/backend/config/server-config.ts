@@ -5,7 +5,7 @@ import type { SettingProblem } from '../../platform/config/settings.ts'
 import type { Queues } from '../matchmaking/queue.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import type { CassandraOptions, TlsOptions } from '../storage/cassandra/options.ts'
-import type { PlayerKey } from './parsers.ts'
+import { type PlayerKey, toMs } from './parsers.ts'
 import { isMain, checkCrossVariableRules } from './cross-variable-rules.ts'
 import { readQueueFile } from './queue-file.ts'
 import { type CleanEnv, SECRET_VARIABLES, variables } from './variables.ts'
@@ -211,10 +211,6 @@ function tls(env: CleanEnv): TlsOptions {
     keyFile: env.CASSANDRA_TLS_KEY_FILE,
     serverName: env.CASSANDRA_TLS_SERVER_NAME,
   })
-}
-
-function toMs(seconds: number): number {
-  return Math.round(seconds * 1000)
 }
 
 type Present<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> }

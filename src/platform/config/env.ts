@@ -78,18 +78,15 @@ function readEnvFile(path: string): string {
  * ourselves because `parseEnv` silently skips or misreads invalid lines.
  */
 const ENTRY =
-  /[ \t\r]*(?:#[^\n]*|(?:export[ \t]+)?[^\s#=]+[ \t]*=[ \t]*(?:(?<quote>["'`])[^]*?\k<quote>)?[^\n]*)?(?:\n|$)/y
+  /[ \t\r]*(?:#[^\n]*|(?:export[ \t]+)?[^\s#=]+[ \t]*=[ \t]*(?:(?<quote>["'`])[^]*?\k<quote>)?[^\n]*)?(?:\n|$)/
+const ENTRY_OR_INVALID_LINE = new RegExp(`${ENTRY.source}|(?<invalid>[^\n]*\n?)`, 'g')
 
 function findInvalidLines(content: string): number[] {
   const invalid: number[] = []
-  let offset = 0
-  for (let line = 1; offset < content.length;) {
-    ENTRY.lastIndex = offset
-    const match = ENTRY.exec(content)?.[0]
-    if (match === undefined) invalid.push(line)
-    const entry = match ?? /[^\n]*\n?/.exec(content.slice(offset))?.[0] ?? ''
-    offset += entry.length
-    line += entry.split('\n').length - 1
+  let line = 1
+  for (const match of content.matchAll(ENTRY_OR_INVALID_LINE)) {
+    if (match.groups?.['invalid']) invalid.push(line)
+    line += match[0].split('\n').length - 1
   }
   return invalid
 }

@@ -127,10 +127,9 @@ export function peerAddresses(limit: number): Parser<readonly string[]> {
 /** Parses a duration such as 500ms, 1m30s or 30d, and returns milliseconds. */
 export function duration(minMs: number, maxMs: number): Parser<number> {
   return (value) => {
-    const parts = [...value.matchAll(/(?<amount>\d+(?:\.\d+)?)(?<unit>ms|s|m|h|d)/g)]
-    const ms = parts.reduce((sum, { groups }) => {
-      return sum + Number(groups?.['amount']) * (UNIT_MS[groups?.['unit'] ?? ''] ?? 0)
-    }, 0)
+    const parts = [...value.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/g)]
+    let ms = 0
+    for (const [, amount, unit = ''] of parts) ms += Number(amount) * (UNIT_MS[unit] ?? 0)
     const isFullMatch = value !== '' && parts.map(([part]) => part).join('') === value
     if (isFullMatch && ms >= minMs && ms <= maxMs) return ms
     throw new Error(

@@ -1,5 +1,5 @@
 import { errorMessage } from '../../base/errors.ts'
-import { type Environment, isSet } from './env.ts'
+import type { Environment } from './env.ts'
 import { type Parser, decimal, oneOf, text, booleanValue, wholeNumber } from './parsers.ts'
 
 /** A setting that can come from a flag, an environment variable or a configuration file. */
@@ -92,9 +92,8 @@ export function readRawFromEnvironment(
   const rawSettings = new Map<string, readonly RawSetting[]>()
   for (const name of Object.keys(settings)) {
     const source = toVariableName(name)
-    if (!isSet(environment, source)) continue
-    const value = environment[source] ?? ''
-    rawSettings.set(name, [{ text: value.trim(), source }])
+    const value = environment[source]?.trim()
+    if (value) rawSettings.set(name, [{ text: value, source }])
   }
   return rawSettings
 }

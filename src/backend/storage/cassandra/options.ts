@@ -56,7 +56,8 @@ export const DEFAULT_TIMEOUT_MS = 5_000
 export const DEFAULT_CONNECT_TIMEOUT_MS = 10_000
 export const DEFAULT_REPLICATION = { class: 'SimpleStrategy', replication_factor: 1 } as const
 
-const KEYSPACE = /^[a-zA-Z][a-zA-Z0-9_]{0,47}$/
+/** Cassandra limits keyspace names to 48 characters. */
+export const KEYSPACE = /^[a-zA-Z][a-zA-Z0-9_]{0,47}$/
 
 /**
  * Returns the keyspace name in lowercase, as Cassandra stores it. Validates the name to prevent CQL
