@@ -1,9 +1,4 @@
-import { formatAddress } from '../mesh/transport/addresses.ts'
-
-interface Address {
-  readonly host: string
-  readonly port: number
-}
+import { formatAddress, type HostPort } from '../mesh/transport/addresses.ts'
 
 /** The names of the flags or variables that set the host and port. */
 interface AddressFlags {
@@ -14,7 +9,7 @@ interface AddressFlags {
 /** Explains in one line why the server cannot listen and how to fix it. Returns undefined for unrelated errors. */
 export function describeListenError(
   error: unknown,
-  address: Address,
+  address: HostPort,
   flags: AddressFlags,
 ): string | undefined {
   const { code, syscall = '' } = error instanceof Error ? (error as NodeJS.ErrnoException) : {}

@@ -1,7 +1,7 @@
 import { constants, fstatSync, openSync, write } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { type DestinationStream, type Logger as PinoLogger, pino, stdTimeFunctions } from 'pino'
+import { type Logger as PinoLogger, type LoggerOptions, pino, stdTimeFunctions } from 'pino'
 import type { LogFields, LogLevel, Logger } from '../base/logger-port.ts'
 
 const STDOUT = 1
@@ -14,20 +14,21 @@ const FULL_PIPE_RETRY_MS = 20
 /** The timeout for the final flush. It ensures that the process can exit even if the log consumer has stalled. */
 const FLUSH_TIMEOUT_MS = 1_000
 
-export interface Log {
-  readonly logger: Logger
-  /** Writes the buffered lines and closes the log. Call it last. */
-  readonly flush: () => Promise<void>
+const LINE_FORMAT: LoggerOptions = {
+  messageKey: 'message',
+  timestamp: stdTimeFunctions.isoTime,
+  formatters: { level: (label) => ({ level: label }) },
 }
 
 /** Logs JSON lines to stdout. Writes are asynchronous, so a slow terminal does not delay requests. */
-export function createLog(level: LogLevel, baseFields: LogFields): Log {
+export function createLog(level: LogLevel, baseFields: LogFields) {
   let isClosed = false
   const lines = new LineBuffer()
   // Libraries can still log after the final flush. Those lines are dropped.
   const destination = { write: (line: string) => void (isClosed || lines.add(line)) }
   return {
-    logger: wrap(createPino(level, baseFields, destination)),
+    logger: wrap(pino({ ...LINE_FORMAT, level, base: baseFields }, destination)),
+    /** Writes the buffered lines and closes the log. Call it last. */
     flush: async () => {
       isClosed = true
       await Promise.race([lines.flush(), sleep(FLUSH_TIMEOUT_MS, undefined, { ref: false })])
@@ -101,19 +102,6 @@ async function writeSome(output: number, bytes: Uint8Array): Promise<number> {
     await sleep(FULL_PIPE_RETRY_MS)
     return 0
   }
-}
-
-function createPino(level: LogLevel, baseFields: LogFields, destination: DestinationStream): PinoLogger {
-  return pino(
-    {
-      level,
-      base: baseFields,
-      messageKey: 'message',
-      timestamp: stdTimeFunctions.isoTime,
-      formatters: { level: (label) => ({ level: label }) },
-    },
-    destination,
-  )
 }
 
 function wrap(logger: PinoLogger): Logger {

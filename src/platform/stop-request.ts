@@ -1,15 +1,7 @@
 const STOP_SIGNALS = ['SIGTERM', 'SIGINT'] as const
 
-export interface StopRequest {
-  readonly requested: boolean
-  /** Resolves with the name of the signal. */
-  readonly signal: Promise<string>
-  /** Restores the default handling of the signals. */
-  release(): void
-}
-
 /** Listens for SIGTERM and SIGINT. Repeated signals are ignored, because shutdown has its own timeout. */
-export function listenForStopSignal(): StopRequest {
+export function listenForStopSignal() {
   let requested = false
   const { promise: signal, resolve } = Promise.withResolvers<string>()
   const onSignal = (name: string) => {
@@ -21,7 +13,9 @@ export function listenForStopSignal(): StopRequest {
     get requested() {
       return requested
     },
+    /** Resolves with the name of the signal. */
     signal,
+    /** Restores the default handling of the signals. */
     release() {
       for (const name of STOP_SIGNALS) process.off(name, onSignal)
     },

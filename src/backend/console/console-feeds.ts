@@ -3,9 +3,8 @@ import { tryParseJson } from '../../base/exact-json.ts'
 import { every, type Runtime } from '../../base/runtime-port.ts'
 import type { MeshView } from '../regions/discovery/mesh-port.ts'
 import { type Caller, hasTokenExpired } from '../../platform/http/callers.ts'
-import type { AcceptSocket, ClientSocket, SocketListener } from '../../platform/http/sockets.ts'
+import { type AcceptSocket, type ClientSocket, guardSocket } from '../../platform/http/sockets.ts'
 import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
-import { guardSocket } from '../../platform/http/sockets.ts'
 import type { ClusterObserver } from './cluster-observer.ts'
 import type { ClusterStats } from './cluster-stats.ts'
 import { EventLog } from './event-log.ts'
@@ -131,7 +130,11 @@ export class ConsoleFeeds {
       guardSocket(this.#deps.runtime, socket, () =>
         isAdmitted ? this.#sendUpdates(page, this.#buildClusterState()) : this.#waitForToken(page),
       )
-      return this.#createSocketListener(page)
+      return {
+        message: (text) => this.#handleMessage(page, text),
+        pong: () => {},
+        closed: () => void this.#pages.delete(page),
+      }
     }
   }
 
@@ -149,14 +152,6 @@ export class ConsoleFeeds {
     await this.#deps.runtime.sleep(TOKEN_TIMEOUT_MS, this.#stop.signal)
     if (!page.isAdmitted && !this.#stop.signal.aborted)
       page.socket.close(4401, 'the console requires an operator token')
-  }
-
-  #createSocketListener(page: Page): SocketListener {
-    return {
-      message: (text) => this.#handleMessage(page, text),
-      pong: () => {},
-      closed: () => void this.#pages.delete(page),
-    }
   }
 
   async #handleMessage(page: Page, text: string): Promise<void> {

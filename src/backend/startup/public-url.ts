@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { connect, isIP } from 'node:net'
 import { formatAddress } from '../../mesh/transport/addresses.ts'
 import { isLoopback } from '../../platform/config/parsers.ts'
@@ -34,17 +35,13 @@ function isSpecificAddress(host: string): boolean {
   return isIP(host) !== 0 && !WILDCARD_ADDRESS.test(host) && !isLoopback(host)
 }
 
-function findLocalAddress(main: URL): Promise<string> {
+async function findLocalAddress(main: URL): Promise<string> {
   const port = Number(main.port) || (main.protocol === 'https:' ? 443 : 80)
-  return new Promise((resolve, reject) => {
-    const socket = connect({ host: main.hostname.replace(/^\[|\]$/g, ''), port, timeout: CONNECT_TIMEOUT_MS })
-    socket.once('connect', () => {
-      const { localAddress } = socket
-      socket.destroy()
-      if (localAddress) resolve(localAddress)
-      else reject(new Error(`the connection to ${main.origin} has no local address`))
-    })
-    socket.once('timeout', () => socket.destroy(new Error(`timed out connecting to ${main.origin}`)))
-    socket.once('error', reject)
-  })
+  const socket = connect({ host: main.hostname.replace(/^\[|\]$/g, ''), port, timeout: CONNECT_TIMEOUT_MS })
+  socket.once('timeout', () => socket.destroy(new Error(`timed out connecting to ${main.origin}`)))
+  await once(socket, 'connect')
+  const { localAddress } = socket
+  socket.destroy()
+  if (localAddress) return localAddress
+  throw new Error(`the connection to ${main.origin} has no local address`)
 }

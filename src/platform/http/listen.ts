@@ -8,7 +8,7 @@ import {
   ServerResponse,
 } from 'node:http'
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https'
-import type { Socket } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Logger, logUnexpected } from '../../base/logger-port.ts'
 import { runGuarded } from '../../base/runtime-port.ts'
@@ -16,43 +16,35 @@ import { ConnectionLimit } from './connection-limit.ts'
 import { hasBody } from './headers.ts'
 import { prepareRequest } from './prepare-request.ts'
 import { LogBudget } from './log-budget.ts'
-import { dropConnection, LINGER_MS, rejectConnection, toProblemCode } from './reject-connection.ts'
+import { CLIENT_ERRORS, dropConnection, LINGER_MS, rejectConnection } from './reject-connection.ts'
 
 /** Timeouts and size limits that protect the server from slow or malicious clients. */
-export interface ServerLimits {
+export const DEFAULT_SERVER_LIMITS = {
   /** The time limit from the first byte of a request to the end of its headers. */
-  readonly headersTimeoutMs: number
+  headersTimeoutMs: 5_000,
   /**
    * The time limit for a client to send the whole request, including its body. A slower client gets 408 and is
    * disconnected.
    */
-  readonly requestTimeoutMs: number
+  requestTimeoutMs: 10_000,
   /** How often `headersTimeoutMs` and `requestTimeoutMs` are checked. */
-  readonly checkIntervalMs: number
+  checkIntervalMs: 1_000,
   /**
    * A keep-alive connection is closed after it has been idle for this long. The value must exceed the load balancer's
    * idle timeout.
    */
-  readonly keepAliveMs: number
+  keepAliveMs: 65_000,
   /**
    * How long a request can go without any traffic. A request stalls, for example, when the client stops reading the
    * response.
    */
-  readonly stalledMs: number
-  readonly maxHeaderBytes: number
-  /** When a new connection exceeds this limit, the server closes the connection that has been idle the longest. */
-  readonly maxConnections: number
-}
-
-export const DEFAULT_SERVER_LIMITS: ServerLimits = {
-  headersTimeoutMs: 5_000,
-  requestTimeoutMs: 10_000,
-  checkIntervalMs: 1_000,
-  keepAliveMs: 65_000,
   stalledMs: 60_000,
   maxHeaderBytes: 16 * 1024,
+  /** When a new connection exceeds this limit, the server closes the connection that has been idle the longest. */
   maxConnections: 10_000,
 }
+
+export type ServerLimits = Readonly<typeof DEFAULT_SERVER_LIMITS>
 
 /**
  * Limits the pipelined requests on each connection, to bound memory use. A single read from a socket can return 1,000
@@ -158,25 +150,29 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     rejectConnection(socket, rejections, 'invalid_request', 'this server is not a proxy'),
   )
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
-    const code = toProblemCode(error.code)
+    const code = CLIENT_ERRORS[error.code ?? '']
     if (connections.isResponding(socket)) socket.destroy()
-    else if (code === 'invalid_request')
-      rejectConnection(socket, rejections, code, 'the request is not valid HTTP/1.1')
-    else rejectConnection(socket, rejections, code)
+    else if (code) rejectConnection(socket, rejections, code)
+    else rejectConnection(socket, rejections, 'invalid_request', 'the request is not valid HTTP/1.1')
   })
   await once(server.listen({ host, port, backlog: BACKLOG }), 'listening')
   // Log errors from accepting a connection, such as running out of file descriptors. An unhandled `error` event would
   // crash the process.
   server.on('error', (error) => log.error('failed to accept a connection', { error: error.message }))
-  const address = server.address()
   return {
-    port: typeof address === 'object' && address ? address.port : port,
+    port: (server.address() as AddressInfo).port,
     renew(identity) {
       if (server instanceof TlsServer) server.setSecureContext({ ...identity, ...TLS_VERSION })
     },
-    close(graceMs) {
+    async close(graceMs) {
       handshakes.abortAll()
-      return close(server, connections, graceMs, rejections)
+      const closed = new Promise<void>((resolve) => {
+        server.close(() => resolve())
+      })
+      connections.stop()
+      const timer = setTimeout(() => connections.abortAll(rejections), graceMs)
+      await closed
+      clearTimeout(timer)
     },
   }
 }
@@ -370,19 +366,4 @@ class Connections {
       else socket.destroy()
     }
   }
-}
-
-async function close(
-  server: Server,
-  connections: Connections,
-  graceMs: number,
-  rejections: LogBudget,
-): Promise<void> {
-  const closed = new Promise<void>((resolve) => {
-    server.close(() => resolve())
-  })
-  connections.stop()
-  const timer = setTimeout(() => connections.abortAll(rejections), graceMs)
-  await closed
-  clearTimeout(timer)
 }

@@ -187,10 +187,7 @@ export class RequestRejectedError extends OperatingError {
   }
 }
 
-interface RejectionExtras {
-  readonly errors?: readonly FieldError[]
-  readonly headers?: Readonly<Record<string, string>>
-}
+type RejectionExtras = Partial<Pick<RequestRejectedError, 'errors' | 'headers'>>
 
 /** Returns the error code to send to the client. Unexpected errors map to `internal`. */
 export function problemCode(error: unknown): ProblemCode {

@@ -6,17 +6,10 @@ import type { LogBudget } from './log-budget.ts'
 import { createProblemDocument, type ProblemCode, problemKind } from './problems.ts'
 
 /** Maps the error code from Node's `clientError` event to a problem code. */
-export function toProblemCode(code: string | undefined): ProblemCode {
-  switch (code) {
-    case 'HPE_HEADER_OVERFLOW':
-      return 'headers_too_large'
-    case 'HPE_CHUNK_EXTENSIONS_OVERFLOW':
-      return 'payload_too_large'
-    case 'ERR_HTTP_REQUEST_TIMEOUT':
-      return 'request_timeout'
-    default:
-      return 'invalid_request'
-  }
+export const CLIENT_ERRORS: Readonly<Record<string, ProblemCode>> = {
+  HPE_HEADER_OVERFLOW: 'headers_too_large',
+  HPE_CHUNK_EXTENSIONS_OVERFLOW: 'payload_too_large',
+  ERR_HTTP_REQUEST_TIMEOUT: 'request_timeout',
 }
 
 /** The return value that makes llhttp stop parsing the current chunk. */
