@@ -11,7 +11,7 @@ import {
   MAX_STATE_BYTES,
 } from '../matches/match-config.ts'
 import { MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../matchmaking/queue.ts'
-import { latencies, sessionIdInput, userId } from './session.ts'
+import { latencies, queryInteger, sessionIdInput, userId } from './session.ts'
 
 export const MAX_NAME_LENGTH = 64
 
@@ -138,10 +138,7 @@ export const matchQuery = z.strictObject({
 })
 
 export const logQuery = z.strictObject({
-  after: z
-    .string('must appear only once')
-    .refine((value) => /^\d{1,15}$/.test(value), 'must be a state version: an integer of at least 0')
-    .transform(Number)
+  after: queryInteger('must be a state version: an integer of at least 0')
     .default(0)
     .meta({
       override: { type: 'integer', minimum: 0, maximum: 999_999_999_999_999, default: 0 },

@@ -50,15 +50,9 @@ const HTTP_URL_SCHEMA = {
   pattern: BASE_URL_PATTERN,
 } as const
 
-const httpUrl = boundedString(MAX_BASE_URL_LENGTH).transform((value, context) => {
-  const normalizedUrl = normalizeBaseUrl(value)
-  if (normalizedUrl !== undefined) return normalizedUrl
-  context.addIssue({
-    code: 'custom',
-    message: 'must be an http or https URL without credentials, query or fragment',
-  })
-  return z.NEVER
-})
+const httpUrl = boundedString(MAX_BASE_URL_LENGTH)
+  .transform(normalizeBaseUrl)
+  .pipe(z.string('must be an http or https URL without credentials, query or fragment'))
 
 const playerUrl = httpUrl.meta({
   override: { ...HTTP_URL_SCHEMA, examples: ['https://asia.game.example'] },

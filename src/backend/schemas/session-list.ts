@@ -25,12 +25,8 @@ export function pageSize(items: string, maximum: number, defaultSize: number) {
 
 const cursor = z
   .string('must appear only once')
-  .transform((value, context) => {
-    const position = decodeCursor(value)
-    if (position) return position
-    context.addIssue({ code: 'custom', message: 'must be the next_cursor value from a previous page' })
-    return z.NEVER
-  })
+  .transform(decodeCursor)
+  .refine(Boolean, { error: 'must be the next_cursor value from a previous page', abort: true })
   .meta({
     override: { type: 'string', minLength: 1 },
     description: 'The `next_cursor` value from the previous page.',
@@ -49,17 +45,13 @@ export const sessionListQuery = z
     limit: pageSize('sessions', MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE),
     cursor: cursor.optional(),
   })
-  .superRefine((query, context) => {
-    if ((query.user_id === undefined) === (query.region === undefined)) {
-      context.addIssue({
-        code: 'custom',
-        path: ['user_id'],
-        message: 'or region is required, but not both',
-      })
-    }
-    if (query.region !== undefined && query.status !== 'active') {
-      context.addIssue({ code: 'custom', path: ['status'], message: 'must be active when region is set' })
-    }
+  .refine((query) => (query.user_id === undefined) !== (query.region === undefined), {
+    path: ['user_id'],
+    message: 'or region is required, but not both',
+  })
+  .refine((query) => query.region === undefined || query.status === 'active', {
+    path: ['status'],
+    message: 'must be active when region is set',
   })
 
 /** Encodes a list position as an opaque, URL-safe string. */

@@ -143,6 +143,14 @@ export const nearestRegions = z
   .regex(REGION_LIST, REGION_LIST_ERROR)
   .transform((names) => names.split(','))
 
+/** A query parameter of up to 15 digits, which a number can hold exactly. */
+export function queryInteger(message: string) {
+  return z
+    .string('must appear only once')
+    .refine((value) => /^\d{1,15}$/.test(value), message)
+    .transform(Number)
+}
+
 /** A value that only labels a metric must never reject a socket. */
 const clientDetail = z.string().optional().catch(undefined)
 
@@ -157,20 +165,14 @@ export const liveQuery = z.object({
     description: 'The version of Gamemesh that the client was built for. It only labels a metric.',
     example: '0.1.0',
   }),
-  after: z
-    .string('must appear only once')
-    .refine((value) => /^\d{1,15}$/.test(value), 'must be the version from the last session message')
-    .transform(Number)
+  after: queryInteger('must be the version from the last session message')
     .default(0)
     .meta({
       override: { type: 'integer', minimum: 0, maximum: 999_999_999_999_999, default: 0 },
       description:
         'The last session `version` that the client received. The server does not send that version again.',
     }),
-  generation: z
-    .string('must appear only once')
-    .refine((value) => /^\d{1,15}$/.test(value), 'must be the generation from the last session message')
-    .transform(Number)
+  generation: queryInteger('must be the generation from the last session message')
     .optional()
     .meta({
       override: { type: 'integer', minimum: 0, maximum: 999_999_999_999_999 },
