@@ -22,7 +22,6 @@ import { CassandraMatchStore } from './matches/match-store.ts'
 import { readNodes } from './checks/node-settings.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
 import { SLOW_SWEEP } from './sessions/repair.ts'
-import { KeyspaceVersion } from './schema/keyspace-version.ts'
 import type { SchemaStep } from './schema/schema-steps.ts'
 import { Schema } from './schema/schema.ts'
 import { DriverPlayerTables } from './players/driver-tables.ts'
@@ -105,7 +104,7 @@ export async function openCassandraSessionStore(
     matches: new CassandraMatchStore({ client, keyspace, levels, runtime }),
     retryAtStartup: <T>(work: () => Promise<T>) =>
       schema.retry(work, (error) => error instanceof cassandra.errors.DriverError),
-    recordVersion: () => new KeyspaceVersion(client, keyspace, levels).record(),
+    recordVersion: () => schema.version.record(),
     pendingSchemaSteps: pendingSteps.map(({ step, name }) => `${step} (${name})`),
     nodes() {
       const hosts = client.hosts.values()
@@ -133,7 +132,8 @@ export function updateCassandraSettings(
   runtime: Runtime,
   log: Logger,
 ): Promise<{ readonly before: SessionSettings | undefined; readonly now: SessionSettings }> {
-  return withKeyspace(options, runtime, log, async ({ settings }) => {
+  return withKeyspace(options, runtime, log, async (client) => {
+    const { settings } = sharedValues(client, options)
     const before = await readSettings(settings)
     const now = { ...DEFAULT_SESSION_SETTINGS, ...before, ...change }
     if (!before || !sameSettings(before, now)) await writeSettings(settings, now)
@@ -148,9 +148,9 @@ export function withCassandraValues<T>(
   log: Logger,
   use: (values: ClusterValues, registry: ServerRegistry) => Promise<T>,
 ): Promise<T> {
-  return withKeyspace(options, runtime, log, ({ clusterValues }, { client }) =>
+  return withKeyspace(options, runtime, log, (client) =>
     use(
-      clusterValues,
+      sharedValues(client, options).clusterValues,
       new CassandraServerRegistry(client, keyspaceName(options), consistencyLevels(options)),
     ),
   )
@@ -162,26 +162,21 @@ export function checkRestoredKeyspace(
   runtime: Runtime,
   log: Logger,
 ): Promise<void> {
-  return withKeyspace(options, runtime, log, (_, { client }) =>
-    new KeyspaceVersion(
-      client,
-      keyspaceName(options),
-      consistencyLevels(options),
-    ).rejectBackupInOtherFormat(),
-  )
+  return withKeyspace(options, runtime, log, (_client, { version }) => version.rejectBackupInOtherFormat())
 }
 
 async function withKeyspace<T>(
   options: CassandraOptions,
   runtime: Runtime,
   log: Logger,
-  use: (values: ReturnType<typeof sharedValues>, connection: Connection) => Promise<T>,
+  use: (client: cassandra.Client, schema: Schema) => Promise<T>,
 ): Promise<T> {
   const connection = await connect(options, runtime, log)
   const { client } = connection
   try {
-    await new Schema(client, options, consistencyLevels(options), runtime, log).prepare()
-    return await use(sharedValues(client, options), connection)
+    const schema = new Schema(client, options, consistencyLevels(options), runtime, log)
+    await schema.prepare()
+    return await use(client, schema)
   } finally {
     await connection.close()
   }

@@ -70,8 +70,8 @@ export function checkSettings(cluster: ClusterDescription): Finding[] {
 
 function applyRule(rule: SettingRule, nodes: readonly CassandraNode[]): Finding[] {
   const { name, accepted, consequence, remedy } = rule
-  const nodesByValue = groupNodes(nodes, ({ settings }) => settings && (settings[name] ?? 'not set'))
-  return nodesByValue
+  const readNodes = nodes.filter(({ settings }) => settings)
+  return [...Map.groupBy(readNodes, ({ settings }) => settings?.[name] ?? 'not set')]
     .filter(([value]) => !accepted.includes(value))
     .map(([value, group]) => ({
       severity: 'warn',
@@ -81,7 +81,9 @@ function applyRule(rule: SettingRule, nodes: readonly CassandraNode[]): Finding[
 }
 
 function findUnreadNodes({ nodes, options }: ClusterDescription): Finding[] {
-  const findings: Finding[] = groupNodes(nodes, ({ rejection }) => rejection).map(([rejection, group]) => ({
+  const rejecting = nodes.filter(({ rejection }) => rejection !== undefined)
+  const nodesByRejection = Map.groupBy(rejecting, ({ rejection }) => rejection)
+  const findings: Finding[] = [...nodesByRejection].map(([rejection, group]) => ({
     severity: 'warn',
     message: `the settings of ${nameNodes(group, nodes)} cannot be read: ${rejection}`,
     remedy: `allow Gamemesh to read them: GRANT SELECT ON system_views.settings TO '${options.username ?? 'anonymous'}'`,
@@ -111,12 +113,6 @@ function describeCommitLevel(nodes: readonly CassandraNode[]): Finding {
       `paxos_variant: v2 and paxos_state_purging: repaired are not confirmed on ${nameNodes(unsafeNodes, nodes)}`,
     remedy: 'fix the warnings above; running servers then switch to LOCAL_QUORUM without a restart',
   }
-}
-
-/** Omits the nodes whose key is undefined. */
-function groupNodes(nodes: readonly CassandraNode[], keyOf: (node: CassandraNode) => string | undefined) {
-  const keys = [...new Set(nodes.flatMap((node) => keyOf(node) ?? []))]
-  return keys.map((key) => [key, nodes.filter((node) => keyOf(node) === key)] as const)
 }
 
 function nameNodes(group: readonly CassandraNode[], all: readonly CassandraNode[]): string {

@@ -46,6 +46,7 @@ const GRANT_HINT = 'grant CREATE, ALTER, SELECT and MODIFY on the keyspace'
  * in another format is rejected before anything is written.
  */
 export class Schema {
+  readonly version: KeyspaceVersion
   readonly #client: cassandra.Client
   readonly #options: CassandraOptions
   readonly #levels: ConsistencyLevels
@@ -69,6 +70,7 @@ export class Schema {
     this.#log = log
     this.#keyspace = keyspaceName(options)
     this.#steps = steps
+    this.version = new KeyspaceVersion(client, this.#keyspace, levels)
   }
 
   /**
@@ -137,8 +139,7 @@ export class Schema {
   async replication(): Promise<Record<string, string> | undefined> {
     const query = 'SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?'
     const { rows } = await this.#client.execute(query, [this.#keyspace], { prepare: true })
-    const storedReplication: Record<string, string> | undefined = rows[0]?.['replication']
-    return storedReplication
+    return rows[0]?.['replication']
   }
 
   /** Returns the steps that it has skipped. */
@@ -204,9 +205,7 @@ export class Schema {
 
     const keyspace = this.#keyspace
     // A half-created keyspace has no table for the version.
-    const writer = await new KeyspaceVersion(this.#client, keyspace, this.#levels)
-      .read(format)
-      .catch(() => undefined)
+    const writer = await this.version.read(format).catch(() => undefined)
     throw new CassandraStartError(
       `keyspace ${keyspace} was written by ${describeWriter(writer)} in another format ` +
         `(found ${format}, expected ${FORMAT}), and was not changed. ${describeMigration(writer, 'CASSANDRA_KEYSPACE', keyspace)}`,

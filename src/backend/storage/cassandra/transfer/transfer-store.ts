@@ -7,7 +7,6 @@ import { connect } from '../connection/connect.ts'
 import { consistencyLevels } from '../connection/levels.ts'
 import { sharedValues } from '../open-session-store.ts'
 import { type CassandraOptions, CassandraStartError, keyspaceName } from '../options.ts'
-import { KeyspaceVersion } from '../schema/keyspace-version.ts'
 import { SCHEMA_STEPS } from '../schema/schema-steps.ts'
 import { Schema } from '../schema/schema.ts'
 import { BulkClient } from './bulk-client.ts'
@@ -33,7 +32,6 @@ export async function withCassandraTransfer<T>(
 
     await (direction === 'import' ? schema.prepareImport() : schema.prepare())
 
-    const version = new KeyspaceVersion(client, keyspace, levels)
     const { settings, clusterValues } = sharedValues(client, options)
     // A write that was acknowledged at LOCAL_QUORUM may exist at only one site, so an export reads every replica.
     // An inspection must also work while a node is down.
@@ -46,9 +44,9 @@ export async function withCassandraTransfer<T>(
       inspect: () => inspectRecords(bulk, runtime),
       write: (batches) => new RecordWriter(bulk, settings, options, runtime).write(batches),
       finishCreation: () => schema.recordAllSteps(),
-      recordVersion: () => version.record(),
+      recordVersion: () => schema.version.record(),
       findAdditions: async () => ({
-        writer: await version.read(),
+        writer: await schema.version.read(),
         schemaChanges: await listUnknownSteps(bulk),
       }),
     })

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { silentLogger } from '../../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../errors.ts'
-import type { Additions, Direction, TransferStore } from '../../transfer.ts'
+import type { Direction, TransferStore } from '../../transfer.ts'
 import { EmbeddedClusterValues } from '../cluster-values.ts'
 import { hasStore, IMPORT_MARK_FILE, readFolderVersion, recordFolderVersion } from '../data-file.ts'
 import { SETTINGS_KEY, withDataFolder } from '../data-folder.ts'
@@ -29,12 +29,11 @@ export async function withEmbeddedTransfer<T>(
       write: (batches) => writeRecords(environment, batches),
       finishCreation: () => rm(join(dataDir, IMPORT_MARK_FILE), { force: true }),
       recordVersion: async () => recordFolderVersion(environment.path),
-      findAdditions: async () => findAdditions(environment),
+      async findAdditions() {
+        const tables = environment.listOtherRootKeys().filter((key) => key !== SETTINGS_KEY)
+        const schemaChanges = tables.map((name) => `table ${name}`)
+        return { writer: readFolderVersion(environment.path), schemaChanges }
+      },
     })
   return withDataFolder(dataDir, silentLogger, useStore, { isImport: direction === 'import' })
-}
-
-function findAdditions(environment: Environment): Additions {
-  const tables = environment.listOtherRootKeys().filter((key) => key !== SETTINGS_KEY)
-  return { writer: readFolderVersion(environment.path), schemaChanges: tables.map((name) => `table ${name}`) }
 }
