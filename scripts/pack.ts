@@ -24,7 +24,8 @@ const WEB_DIST = 'dist/web'
 const EXAMPLES = 'examples'
 /** Running an example leaves keys, stores and exports in its folder, so only these files are packed. */
 const EXAMPLE_SOURCES = [
-  'examples/**/*.{ts,tsx,js,html,css,svg,md,yaml,gd,uid,tscn,godot}',
+  'examples/**/*.{ts,tsx,js,html,css,svg,md,gd,uid,tscn,godot}',
+  'examples/agones/fleet.yaml',
   'examples/**/{package,tsconfig,queues,placement-day}.json',
 ]
 const OTEL_BUNDLE = 'dist/backend/telemetry/otel-sdk.js'

@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 
 export const PINNED_VERSION = '26.15.1'
-/** The same range as `engines` in package.json. */
-export const SUPPORTED_VERSIONS = '^22.21 || >=24.9'
+/** The same range as `engines` in package.json. In earlier versions, the hooks of `gamemesh/register` break CommonJS. */
+export const SUPPORTED_VERSIONS = '^22.23 || ^24.14 || >=26'
 
 const BINARY = process.platform === 'win32' ? 'node.exe' : 'node'
 
@@ -13,7 +13,8 @@ const BINARY = process.platform === 'win32' ? 'node.exe' : 'node'
 export function isNodeTooOld({ toRun }) {
   const [major, minor] = process.versions.node.split('.').map(Number)
   if (!toRun) return major < Number.parseInt(PINNED_VERSION)
-  return major === 22 ? minor < 21 : major < 24 || (major === 24 && minor < 9)
+  if (major === 22) return minor < 23
+  return major === 24 ? minor < 14 : major < 26
 }
 
 /** npm puts this folder first on the PATH of a project's scripts, and `npm install` leaves the file alone. */

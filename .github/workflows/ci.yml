@@ -107,8 +107,8 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, macos-15, windows-2025]
-        # Node 20 tests the download. 22.21.0 is the oldest supported version.
-        node: ['20', '22.21.0']
+        # Node 20 tests the download. 22.23.0 is the oldest supported version.
+        node: ['20', '22.23.0']
         include:
           # On this version, npm skips the bundler's native package.
           - { os: ubuntu-24.04, node: '20.11' }

@@ -22,7 +22,7 @@ const compiled = new WeakMap<RulesBundle, VmRules>()
 export function compileDebuggableRules(bundle: RulesBundle, path: string): VmRules {
   const startThread = () =>
     isDebugging
-      ? useThisThread(withSourceMap(bundle, path))
+      ? runOnThisThread(withSourceMap(bundle, path))
       : new RulesWorker(bundle.code, { isDevelopment: true })
   const rules = compiled.get(bundle) ?? new VmRules(bundle, startThread)
   compiled.set(bundle, rules)
@@ -33,7 +33,7 @@ export function compileDebuggableRules(bundle: RulesBundle, path: string): VmRul
   return rules
 }
 
-function useThisThread(code: string): RulesThread {
+function runOnThisThread(code: string): RulesThread {
   const output: Output[] = []
   const instances = new RulesInstances(code, true, (describe) =>
     output.push({ type: 'printed', text: describe() }),

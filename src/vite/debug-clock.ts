@@ -3,7 +3,7 @@ import { Deadline, type SetTimer, sleep } from '../base/runtime-port.ts'
 import { setTimer as setRealTimer } from '../platform/system-runtime.ts'
 
 const TICK_MS = 50
-/** Node does not tell a thread that it was paused, so the rest of a longer gap between two ticks counts as a pause. */
+/** Node does not report pauses, so any time beyond this gap between two ticks counts as paused. */
 const MAX_GAP_MS = 2 * TICK_MS
 
 /**

@@ -59,7 +59,7 @@ export async function startProject(overrides: Record<string, string> = {}) {
   }
 
   for (const [path, content] of Object.entries({ ...FILES, ...overrides })) save(path, content)
-  mkdirSync(join(folder, 'node_modules'))
+  mkdirSync(join(folder, 'node_modules'), { recursive: true })
   symlinkSync(ROOT, join(folder, 'node_modules/gamemesh'), 'junction')
 
   const vite = new BackgroundProcess({

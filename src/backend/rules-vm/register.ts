@@ -8,15 +8,16 @@ import { transformSync } from 'rolldown/utils'
 import { IMPORT_EXTENSIONS, RAW_SUFFIX } from './bundle.ts'
 
 const GAMEMESH_FOLDER = new URL('../../', import.meta.url).href
-const TYPESCRIPT_FILE = /\.m?ts$/
+const TYPESCRIPT_FILE = /\.(?:m?ts|tsx)$/
 
 const resolver = new ResolverFactory({
   tsconfig: 'auto',
+  mainFields: ['module', 'main'],
   extensions: IMPORT_EXTENSIONS,
   extensionAlias: { '.js': ['.js', '.ts'], '.mjs': ['.mjs', '.mts'] },
 })
 
-/** Node comes first, so that an import that works without these hooks finds the same file. */
+/** Tries Node's resolver first, so that an import that works without these hooks finds the same file. */
 const resolve: ResolveHookSync = (specifier, context, nextResolve) => {
   try {
     return nextResolve(specifier, context)
@@ -34,7 +35,8 @@ const load: LoadHookSync = (url, context, nextLoad) => {
   if (!url.startsWith('file:') || url.startsWith(GAMEMESH_FOLDER)) return nextLoad(url, context)
 
   const path = fileURLToPath(url)
-  if (RAW_SUFFIX.test(url)) return asModule(`export default ${JSON.stringify(readFileSync(path, 'utf8'))}`)
+  if (RAW_SUFFIX.test(url) || path.endsWith('.txt'))
+    return asModule(`export default ${JSON.stringify(readFileSync(path, 'utf8'))}`)
   if (TYPESCRIPT_FILE.test(path)) return asModule(compile(path))
   return nextLoad(url, path.endsWith('.json') ? { ...context, importAttributes: { type: 'json' } } : context)
 }

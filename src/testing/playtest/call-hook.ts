@@ -5,7 +5,7 @@ import { serializeAnswer, TASK_TIMEOUT_MS } from '../../backend/matches/tasks/ta
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 import { isDebugging } from '../debugger.ts'
 
-/** A breakpoint can hold the hook for up to a day. */
+/** A breakpoint can pause the hook for up to a day. */
 const TIMEOUT_MS = isDebugging ? 86_400_000 : TASK_TIMEOUT_MS
 
 /** Calls the studio's hook with a server's limits. Returns a copy of the answer, because the hook may reuse its objects. */

@@ -7,6 +7,7 @@ const run = promisify(execFile)
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024
 
 const OLDEST_NODE = '22'
+const { engines }: { engines: { node: string } } = JSON.parse(readProjectFile('package.json'))
 
 /** The slow tests of the simulator, which run many seeds. */
 const CAMPAIGNS = [
@@ -30,6 +31,16 @@ it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
 })
 
 it('the tested Node version is the oldest that package.json allows', () => {
-  const { engines }: { engines: { node: string } } = JSON.parse(readProjectFile('package.json'))
   expect(engines.node).toMatch(new RegExp(`^\\^${OLDEST_NODE}\\.`))
 })
+
+it.each(engines.node.match(/\d+\.\d+/g) ?? [])(
+  '[DEV-980] the server loads with gamemesh/register on Node %s.0',
+  async (version) => {
+    const program = ['--import', 'gamemesh/register', '--import', 'gamemesh', '--print', 'process.version']
+    const { stdout } = await run('npx', ['--yes', `--package=node@${version}.0`, '--', 'node', ...program], {
+      cwd: ROOT,
+    })
+    expect(stdout).toContain(`v${version}.0`)
+  },
+)

@@ -89,6 +89,7 @@ export function useMatch<Game extends GameTypes>(match: Match<Game>) {
 /** The values that only a match's events provide. */
 interface EventFields<Game extends GameTypes> {
   ended?: MatchEvents<Game>['ended']
+  server?: MatchEvents<Game>['server']
   rematch?: MatchEvents['rematch']
   startError?: MatchEvents['roster']['startError']
 }
@@ -126,8 +127,8 @@ function createMatchStore<Game extends GameTypes>(match: Match<Game>) {
     const removers = [
       match.on('change', () => update()),
       match.on('started', () => update()),
-      match.on('placing', () => update()),
-      match.on('server', () => update()),
+      match.on('placing', () => update({ server: undefined })),
+      match.on('server', (server) => update({ server })),
       match.on('roster', ({ startError }) => update({ startError })),
       match.on('ended', (ended) => update({ ended })),
       match.on('rematch', (rematch) => update({ rematch })),

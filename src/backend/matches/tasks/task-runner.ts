@@ -72,7 +72,7 @@ class TaskFailedError extends Error {
  * so it has the same effect as a crash: the task stays pending until a server takes it over.
  */
 export class TaskRunner {
-  /** When the development server last loaded the studio's code. It may have a fix, so older attempts are retried at once. */
+  /** When the development server last loaded the studio's code. The new code may fix a task, so earlier attempts are retried immediately. */
   reloadedAtMs = -Infinity
 
   readonly #deps: TaskRunnerDeps

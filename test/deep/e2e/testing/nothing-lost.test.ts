@@ -68,6 +68,11 @@ describe('a value in the state that JSON would change', () => {
     expect(runInProduction(`return ${code}`).match.state).toEqual({ hands: [{ card }] })
   })
 
+  it('[DEV-982] includes a missing element and an index of -1', () => {
+    expect(() => run('return [[].pop()]')).toThrow('card[0] is undefined')
+    expect(() => run('const pile = []; pile[-1] = 7; return pile')).toThrow('card[-1] is outside the array')
+  })
+
   it('[DEV-982] is not confused with plain data', () => {
     const { match } = run('return [Object.create(null), { constructor: { name: 7 }, gone: undefined }]')
     expect(match.state).toEqual({ hands: [{ card: [{}, { constructor: { name: 7 } }] }] })

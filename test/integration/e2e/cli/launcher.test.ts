@@ -150,7 +150,7 @@ describe('bin/gamemesh.js', () => {
   itWithShell('[CLI-1020] stays on a supported Node, even if the pinned one is there', async () => {
     pinNode()
     put('dist/cli/main.js', 'console.log("dist")')
-    expect(await launch({ node: '22.21.0' })).toEqual({ status: 0, output: 'set up, dist\n' })
+    expect(await launch({ node: '22.23.0' })).toEqual({ status: 0, output: 'set up, dist\n' })
   })
 
   it('[CLI-1020] names the supported versions if an installed package runs on another one', async () => {

@@ -103,11 +103,11 @@ describe('the pinned Node', () => {
 
   for (const [node, command, downloads] of [
     ['20.20.2', 'setup.js --to-run', true],
-    ['22.21.0', 'setup.js --to-run', false],
-    ['24.9.0', 'setup.js', true],
+    ['22.23.0', 'setup.js --to-run', false],
+    ['24.14.0', 'setup.js', true],
     ['26.0.0', 'setup.js', false],
     ['23.11.0', 'provide-node.js', true],
-    ['24.9.0', 'provide-node.js', false],
+    ['24.14.0', 'provide-node.js', false],
   ] as const)
     itWithShell(`[CLI-1020] is ${downloads ? '' : 'not '}downloaded by ${command} on Node ${node}`, () => {
       expect(runOn(node, command)).toMatchObject({ status: 0 })
