@@ -2,12 +2,13 @@
 // bundler's resolver and compiler on one file at a time, because a bundle would break `import.meta.url` and worker threads.
 import { readFileSync } from 'node:fs'
 import { type LoadHookSync, registerHooks, type ResolveHookSync, setSourceMapsSupport } from 'node:module'
+import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { ResolverFactory } from 'rolldown/experimental'
 import { transformSync } from 'rolldown/utils'
 import { IMPORT_EXTENSIONS, RAW_SUFFIX } from './bundle.ts'
 
-const GAMEMESH_FOLDER = new URL('../../', import.meta.url).href
+const GAMEMESH_FOLDER = pathToFileURL(join(import.meta.dirname, '../../')).href
 const TYPESCRIPT_FILE = /\.(?:m?ts|tsx)$/
 
 const resolver = new ResolverFactory({
