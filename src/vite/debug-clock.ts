@@ -32,7 +32,11 @@ export function stopTimersAtBreakpoints(): void {
   }
 
   setInterval(monotonicNowMs, TICK_MS).unref()
-  devHooks.pausedMs = () => Math.ceil(performance.now() - monotonicNowMs())
+  // The store delays every expiry by the clock's uncertainty, so no session expires at a breakpoint.
+  devHooks.storeRuntime = (runtime) => ({
+    ...runtime,
+    clockUncertaintyMs: () => runtime.clockUncertaintyMs() + Math.ceil(performance.now() - monotonicNowMs()),
+  })
   devHooks.timers = {
     monotonicNowMs,
     sleep: (ms, signal) => sleep(setTimer, ms, signal),

@@ -9,8 +9,7 @@ interface DevHooks {
   onQueueFile?: (path: string, queues: Queues) => void
   onListening?: (port: number, close: () => Promise<void>) => void
   timers?: Pick<Runtime, 'monotonicNowMs' | 'sleep' | 'deadline'>
-  /** Returns the total time spent at breakpoints. */
-  pausedMs?: () => number
+  storeRuntime?: (runtime: Runtime) => Runtime
 }
 
 /** `gamemesh/vite` sets these hooks before a project's `server.ts` runs, so that file needs no code for development. */

@@ -63,9 +63,7 @@ export async function openServices(
   }
   const wait = runtime.deadline(config.storageWaitMs)
   lifecycle.opened('startup timer', () => wait.dispose())
-  // The store delays every expiry by the clock's uncertainty, so no session expires at a breakpoint.
-  const clockUncertaintyMs = () => runtime.clockUncertaintyMs() + (devHooks.pausedMs?.() ?? 0)
-  const store = await openStore(config, { ...runtime, clockUncertaintyMs }, storeEvents, log, {
+  const store = await openStore(config, devHooks.storeRuntime?.(runtime) ?? runtime, storeEvents, log, {
     connectTimeoutMs: config.storageWaitMs,
     waitUntil: signal ? AbortSignal.any([signal, wait.signal]) : wait.signal,
   })
