@@ -72,3 +72,11 @@ it.each([
 ])('[DEV-980] %s names its source', async (_name, server, message) => {
   await expect(start(server)).rejects.toThrow(message)
 })
+
+it('[DEV-980] npm test reports the source line of a failed test', async () => {
+  const source = `import { test } from 'node:test'\n\n\ntest('fails', () => Promise.reject())`
+
+  await expect(run('npm test --silent', { 'rules.test.ts': source })).rejects.toMatchObject({
+    stdout: expect.stringContaining('rules.test.ts:4:1'),
+  })
+})
