@@ -5,8 +5,8 @@ import { eventually } from '#support/eventually.ts'
 import { secretOf, type View } from './rules.ts'
 import { request } from './servers.ts'
 
-/** Keeps each player under the limit of five moves per second. */
-const THINKING_MS = 150
+/** Keeps a player who is in two games under the limit of five moves per second. */
+const THINKING_MS = 250
 
 export interface Types {
   readonly state: View
