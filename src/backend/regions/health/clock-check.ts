@@ -73,15 +73,14 @@ export function setInitialTime(
   store: ClockReading,
   { servers, lastRenewal }: Pick<RegistryContent, 'servers' | 'lastRenewal'>,
 ): void {
-  const [peer] = servers
-    .filter(({ timeSkewMs, descriptor }) => timeSkewMs !== undefined && !descriptor.draining)
-    .sort((a, b) => b.renewedAt - a.renewedAt)
+  const leases = servers.toSorted((a, b) => b.renewedAt - a.renewedAt)
+  const peer = leases.find(({ timeSkewMs, descriptor }) => timeSkewMs !== undefined && !descriptor.draining)
   const leadMs = store.leadMs + (peer?.timeSkewMs ?? 0)
   const isOwnClockConfirmed = store.isConfirmed && !isSkewed(store.leadMs)
   if (!isSkewed(leadMs) || isOwnClockConfirmed) return
 
-  // A single node can be wrong too, so the last lease renewal breaks the tie.
-  const ageMs = runtime.wallNowMs() - ((peer ?? lastRenewal)?.renewedAt ?? runtime.wallNowMs())
+  // A single node can be wrong too, so the last lease renewal breaks the tie. A new cluster has only its first lease.
+  const ageMs = runtime.wallNowMs() - ((peer ?? lastRenewal ?? leases[0])?.renewedAt ?? runtime.wallNowMs())
   if (store.isConfirmed || Math.abs(ageMs + leadMs) < Math.abs(ageMs)) runtime.clock.correct(leadMs)
 }
 

@@ -71,8 +71,11 @@ export async function openCassandraSessionStore(
     logClusterFindings(cluster, log)
     if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
     pendingSteps = await schema.prepare(async () => {
-      const clock = await readStoreClock(serverRegistry, runtime)
+      const readClock = () => readStoreClock(serverRegistry, runtime)
+      // A busy machine can miss one response, but nodes that stay silent must not keep the server from starting.
+      const clock = (await readClock()) ?? (await readClock())
       if (clock) setInitialTime(runtime, clock, await serverRegistry.read())
+      else log.warn("failed to read Cassandra's clock; starting with this machine's time")
       await initSettings(settings, options)
     })
     const dataCenters = client.hosts.values().map((host) => host.datacenter)

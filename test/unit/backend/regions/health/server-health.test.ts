@@ -105,6 +105,17 @@ const FAULTS: [problem: string, set: (server: Server, isOn: boolean) => unknown]
   ['clock', ({ clock }, isOn) => clock.jump(isOn ? HOUR_MS : -HOUR_MS)],
 ]
 
+it("[HEALTH-4] a server corrects its wrong clock even if it starts right after the cluster's first lease", () => {
+  const scheduler = new Scheduler()
+  const clock = new SimClock(scheduler)
+  clock.jump(HOUR_MS)
+  const runtime = simRuntime({ scheduler, seed: 1, simProcess: new SimProcess('eu', scheduler), clock })
+  const firstLease = { name: 'main', descriptor: DESCRIPTOR, meshAddress: 'main', renewedAt: clock.trueMs() }
+
+  setInitialTime(runtime, { leadMs: -HOUR_MS, errorMs: 0 }, { servers: [firstLease] })
+  expect(runtime.wallNowMs()).toBe(clock.trueMs())
+})
+
 describe.each(FAULTS)('the problem "%s"', (problem, setFault) => {
   it('[HEALTH-1] makes its server unhealthy until it ends', async () => {
     const { a, b, add, run } = await startPair()
