@@ -20,13 +20,20 @@ export interface MoveResponse {
 export class SocketMoves {
   readonly #send: (message: object) => void
   readonly #pending = new Map<string, { resolve(match: unknown): void; reject(error: Error): void }>()
+  readonly #sent = new WeakSet<MoveMessage>()
 
   constructor(send: (message: object) => void) {
     this.#send = send
   }
 
-  /** Resolves to the response's `match`. */
-  send(move: MoveMessage): Promise<unknown> {
+  /**
+   * Resolves to the response's `match`. Returns undefined if this socket has already carried the move, so that a retry
+   * never depends on the path that has just failed.
+   */
+  send(move: MoveMessage): Promise<unknown> | undefined {
+    if (this.#sent.has(move)) return undefined
+    this.#sent.add(move)
+
     const response = new Promise((resolve, reject) => {
       this.#pending.set(move.update_id, { resolve, reject })
       this.#send({ type: 'move', ...move })

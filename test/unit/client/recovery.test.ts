@@ -34,6 +34,13 @@ function stopServers(): void {
   game.socket.closeWith(1006)
 }
 
+async function spendBudget(): Promise<void> {
+  game.rejectsSockets = true
+  game.socket.closeWith(1006)
+  await game.pass(30_000)
+  game.rejectsSockets = false
+}
+
 describe('after a stall of the store', () => {
   it.each([8, 20, 60])('[MATCH-281] a move that has waited %i s is resent within 1 s', async (seconds) => {
     await start()
@@ -104,8 +111,9 @@ describe('after a restart', () => {
 
   it('[MATCH-282] a server that is up but rejects sockets gets one attempt beyond the budget', async () => {
     await start(['eu'])
+    await spendBudget()
     stopServers()
-    await game.pass(30_000)
+    await game.pass(4_000)
     const [sockets, probes] = [FakeSocket.all.length, game.sent('regions').length]
 
     game.downHosts = []
@@ -127,19 +135,99 @@ describe('after a restart', () => {
   )
 
   it.each(['running', 'lobby'])(
-    '[CLIENT-1300] a stopped server gets three sockets, and then one per 20 attempts, from a %s match',
+    '[CLIENT-1300] a stopped server gets one socket every 90 s from a %s match',
     async (status) => {
       await start(['eu'], { status })
       stopServers()
       await game.pass(135_000)
-      expect(FakeSocket.all).toHaveLength(1 + 3 + 1)
+      expect(FakeSocket.all.length).toBe(1 + 2)
 
       game.downHosts = []
       await game.pass(15_000)
-      expect(game.socket).toBe(FakeSocket.all[5])
+      expect(game.socket).toBe(FakeSocket.all[3])
     },
   )
 })
+
+describe('a restarted server that is slow to admit the player', () => {
+  async function joinQueue(regions: readonly [string, ...string[]]): Promise<void> {
+    await start(regions)
+    stopServers()
+    await game.pass(5_000)
+    game.downHosts = []
+    game.ignoresSockets = true
+    await game.pass(1_500)
+    await FakeSocket.newest.open()
+  }
+
+  async function stayQueued(seconds: number): Promise<void> {
+    const socket = FakeSocket.newest
+    for (let second = 0; second < seconds; second += 2) {
+      socket.receive({ type: 'queued' })
+      await game.pass(2_000)
+    }
+  }
+
+  const connections = () =>
+    FakeSocket.all.length + ['regions', 'ticket', 'moves'].flatMap((action) => game.sent(action)).length
+
+  it.each([[['eu']], [REGIONS]] as const)(
+    '[CLIENT-15, CLIENT-1400] in %j gets no other connection, and then the move on the socket',
+    async (regions) => {
+      await joinQueue(regions)
+      const before = connections()
+      game.respond = () => delayed(300, APPLIED)
+      const move = sendMove()
+      await stayQueued(40)
+      expect(connections()).toBe(before)
+
+      game.admit()
+      await game.pass(1_000)
+      expect(move.outcome).toBe('applied')
+      expect(game.sent('moves').map(({ transport }) => transport)).toEqual(['socket'])
+    },
+  )
+
+  it('[CLIENT-15] is abandoned after a minute', async () => {
+    await joinQueue(['eu'])
+    const sockets = FakeSocket.all.length
+    await stayQueued(68)
+    expect(FakeSocket.all.length).toBe(sockets + 1)
+  })
+
+  it('[CLIENT-1400] gets the move over HTTP as soon as it rejects the socket', async () => {
+    await joinQueue(['eu'])
+    const move = sendMove()
+    await stayQueued(4)
+    FakeSocket.newest.closeWith(4429)
+    await game.pass(100)
+    expect(move.outcome).toBe('applied')
+  })
+
+  it('[CLIENT-1400] does not delay a request beyond its own time limit', async () => {
+    await joinQueue(['eu'])
+    void game.match.leave()
+    await stayQueued(32)
+    expect(game.sent('leave')).toHaveLength(1)
+  })
+})
+
+it.each(['ignoresProbes', 'ignoresSockets'] as const)(
+  '[CLIENT-2] a phone is back within 7.5 s after its third network works, if the second one %s',
+  async (fault) => {
+    await start(['eu'])
+    const oldSocket = game.socket
+    stopServers()
+    await game.pass(3_000)
+
+    game.downHosts = []
+    game[fault] = true
+    await game.pass(1_500)
+    game[fault] = false
+    await game.pass(7_500)
+    expect(game.socket === oldSocket).toBe(false)
+  },
+)
 
 describe('a move that fails', () => {
   it.each<[string, string, Reply, Reply]>([

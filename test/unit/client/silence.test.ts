@@ -84,7 +84,7 @@ it.each([
 it('[CLIENT-2] an unresponsive server is reported to the other servers, nearest first', async () => {
   await pass(6_100)
   expect(FakeSocket.newest.url).toBe(
-    `ws://eu/game/sessions/id/live?after=0&client=javascript&client_version=${VERSION}&nearest=us,eu,asia&unreachable=us`,
+    `ws://eu/game/sessions/id/live?after=0&client=javascript&client_version=${VERSION}&queued=true&nearest=us,eu,asia&unreachable=us`,
   )
   await pass(1_700)
   expect(hosts()).toEqual(['us', 'eu', 'asia'])

@@ -43,6 +43,10 @@ export class VirtualMatch {
   /** The hosts that reject all connections. */
   downHosts: readonly string[] = []
   rejectsSockets = false
+  /** New sockets get no response, unless the test sends one. */
+  ignoresSockets = false
+  /** New probes hang until they are aborted. */
+  ignoresProbes = false
   /** Responds to the requests that need the store. For a poll or a move on the socket, the reply is converted. */
   respond: (host: string, request: SentRequest) => Reply | Promise<Reply> = () => [200, MATCH]
   /** The socket that a server accepted last. */
@@ -56,7 +60,7 @@ export class VirtualMatch {
   constructor(regions: readonly [string, ...string[]], fields: object = {}) {
     enableMockTimers({ apis: ['setTimeout', 'setInterval', 'Date'] })
     jest.spyOn(performance, 'now').mockImplementation(() => this.elapsedMs)
-    globalThis.fetch = (url, init) => this.#fetch(new URL(url as string), init?.body as string | undefined)
+    globalThis.fetch = (url, init) => this.#fetch(new URL(url as string), init ?? {})
 
     const servers = new Servers([], undefined)
     for (const region of regions) servers.add(`http://${region}`, region)
@@ -69,6 +73,11 @@ export class VirtualMatch {
     this.socket = this.#accept(FakeSocket.newest)
     this.socket.receive({ type: 'ticket', ...ticketWith(fields) })
     this.match = this.session.match as Match
+  }
+
+  /** Admits the newest socket after it was ignored. */
+  admit(): void {
+    this.socket = this.#accept(FakeSocket.newest)
   }
 
   feed(fields: object): void {
@@ -115,7 +124,7 @@ export class VirtualMatch {
     for (const socket of FakeSocket.all.slice(this.#handledSockets)) {
       this.#handledSockets += 1
       if (this.rejectsSockets || this.downHosts.includes(new URL(socket.url).host)) socket.closeWith(1006)
-      else this.socket = this.#accept(socket)
+      else if (!this.ignoresSockets) this.socket = this.#accept(socket)
     }
     this.socket.receive()
   }
@@ -140,11 +149,16 @@ export class VirtualMatch {
     socket.receive({ ...response, update_id: updateId })
   }
 
-  async #fetch({ host, pathname, search: query }: URL, body = '{}'): Promise<Response> {
+  async #fetch(
+    { host, pathname, search: query }: URL,
+    { body = '{}', signal }: RequestInit,
+  ): Promise<Response> {
     const action = pathname.split('/').at(-1)
-    const updateId = JSON.parse(body).update_id
+    const updateId = JSON.parse(body as string).update_id
     const request = this.#record({ action, query, host, transport: 'http', updateId })
     if (this.downHosts.includes(host)) throw new TypeError('refused')
+    if (action === 'regions' && this.ignoresProbes)
+      await new Promise((_resolve, reject) => signal?.addEventListener('abort', reject))
 
     const [status, json, retryAfter] = action === 'regions' ? [200, {}] : await this.respond(host, request)
     const headers = new Headers(retryAfter ? { 'retry-after': retryAfter } : {})
