@@ -63,7 +63,7 @@ const storedLease = z.object({
   renewedAt: z.number(),
   /** The recent outages of the cluster, which pause match clocks. Absent if the server does not know them. */
   outages: outageList.exactOptional(),
-  /** Present if the server has recently shed moves or other high-priority calls. */
+  /** Present if the server has recently shed moves or other high-priority calls, or is busy with returning players. */
   isShedding: z.literal(true).exactOptional(),
   /** True if the server is healthy, has recently had no trouble with the store, and accepts sessions. */
   isReliable: z.boolean().exactOptional(),

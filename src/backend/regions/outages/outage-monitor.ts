@@ -39,6 +39,8 @@ export interface OutageMonitorDeps {
  * own work delays a probe does not count.
  */
 export class OutageMonitor {
+  /** When the last outage before this server's start ended. If no other server was running, that is the start itself. */
+  restartedAtMs = -Infinity
   readonly #deps: OutageMonitorDeps
   readonly #stop = new AbortController()
   #ended: readonly Outage[] = []
@@ -95,7 +97,7 @@ export class OutageMonitor {
     const { runtime } = this.#deps
     this.#recordSuccess()
     // Until the registry shows a running peer, assume that there is none.
-    this.#ended = inheritOutages([], this.#lastRenewal, runtime.wallNowMs())
+    this.#inherit([], this.#lastRenewal)
 
     const intervalMs = () =>
       between(runtime.random('outage-probes'), MIN_PROBE_INTERVAL_MS, MAX_PROBE_INTERVAL_MS)
@@ -112,12 +114,18 @@ export class OutageMonitor {
     if (!this.#lastSuccess) return
     if (!this.#peers) {
       this.#recordSuccess()
-      this.#ended = inheritOutages(peers, lastRenewal, this.#deps.runtime.wallNowMs())
+      this.#inherit(peers, lastRenewal)
     }
     this.#peers = peers
 
     const last = this.#ended.at(-1)
     if (last) this.#ended = [...this.#ended.slice(0, -1), this.#classify(last)]
+  }
+
+  #inherit(peers: readonly PeerOutages[], lastRenewal: PeerOutages | undefined): void {
+    this.#ended = inheritOutages(peers, lastRenewal, this.#deps.runtime.wallNowMs())
+    // An outage that starts at 0 is only the time before the cluster's first start.
+    this.restartedAtMs = this.#ended.findLast(({ startMs }) => startMs > 0)?.endMs ?? -Infinity
   }
 
   async #probe(): Promise<void> {
