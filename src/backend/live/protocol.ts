@@ -243,3 +243,4 @@ export function rejectedMessage(write: number | undefined, detail: string): stri
 
 export const PONG_MESSAGE = '{"type":"pong"}'
 export const BUSY_MESSAGE = '{"type":"busy"}'
+export const QUEUED_MESSAGE = '{"type":"queued"}'

@@ -192,6 +192,10 @@ export const liveQuery = z.object({
     description:
       'Send it while the player is in a running match. An overloaded server then resumes the match before it relocates the session.',
   }),
+  queued: z.literal('true', 'must be true').optional().meta({
+    description:
+      'Requests a `queued` message every 2 seconds while the socket waits for a busy server to admit it.',
+  }),
 })
 
 /** Describes the WebSocket handshake for the OpenAPI document only. The `ws` package validates the handshake. */

@@ -46,9 +46,10 @@ export function handleError(
   extend?: ExtendProblem,
 ): Problem {
   const { requestId, log } = locals.context
-  if (error instanceof OverloadedError) locals.wasShed = true
   const { headers, document } = toProblem(error, requestId)
   const { code, status } = document
+  // A server that is overloaded or stopping rejects thousands of requests, which must not flood its log.
+  if (error instanceof OverloadedError || code === 'shutting_down') locals.wasShed = true
   if (code === 'internal') {
     const stack = isError(error) ? error.stack : undefined
     log.error('request failed with an unexpected error', { error: errorMessage(error), stack })

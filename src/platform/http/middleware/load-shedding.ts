@@ -8,6 +8,8 @@ import { RequestRejectedError } from '../problems.ts'
 export const MAX_QUEUE_LENGTH = 10_000
 /** The number of queued requests to start per event loop turn. Starting this many takes a few milliseconds. */
 export const REQUESTS_PER_TURN = 16
+/** The number of sockets to admit per turn while nothing else is waiting. Players who return together share their writes. */
+export const SOCKETS_PER_TURN = 64
 /**
  * When the queue is long, this fraction of the queued requests starts in each event loop turn. Requests that start
  * together share one write to the store, and larger writes are more efficient.
@@ -45,7 +47,7 @@ export interface LoadShedderDeps {
 /**
  * Protects the event loop from a flood of requests. Requests that cannot finish in time get 503 with `Retry-After`.
  *
- * Requests wait in a bounded queue, and only a few start per event loop turn. Node accepts only one connection per
+ * Requests wait in a bounded queue, and only a few start per event loop turn. Node accepts only a few connections per
  * turn, so long turns would lock out new clients and health probes.
  */
 export class LoadShedder {
@@ -53,6 +55,7 @@ export class LoadShedder {
   readonly #queue: (() => void)[] = []
   readonly #highPriorityQueue: (() => void)[] = []
   readonly #lowPriorityQueue: { readonly shedAtMs: number; readonly resume: () => void }[] = []
+  readonly #socketQueue: (() => void)[] = []
   #isDraining = false
   #hasNewConnection = false
   #warnedAtMs = -Infinity
@@ -82,6 +85,12 @@ export class LoadShedder {
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
     await (locals.isForwarded ? this.#detectDisconnects() : this.#waitInQueue(queue, locals))
     if (isDisconnected()) this.#rejectRequest(locals, false)
+  }
+
+  /** Resolves when a new socket may load its player. The wait has no timeout, because a rejected player would only return. */
+  async admitSocket(): Promise<void> {
+    if (this.#socketQueue.length >= MAX_QUEUE_LENGTH) throw OVERLOADED
+    await this.#enqueue(this.#socketQueue)
   }
 
   readonly lowPriorityMiddleware: RequestHandler = async (_req, res, next) => {
@@ -122,18 +131,22 @@ export class LoadShedder {
     const { runtime, requestTimeoutMs } = this.#deps
     if (queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
     const queuedAtMs = runtime.monotonicNowMs()
-    await new Promise<void>((resolve) => {
-      queue.push(resolve)
-      if (!this.#isDraining) void this.#drainQueue()
-    })
+    await this.#enqueue(queue)
     const waitedMs = runtime.monotonicNowMs() - queuedAtMs
     if (waitedMs > requestTimeoutMs * MAX_WAIT_RATIO) this.#rejectRequest(locals)
     locals.timeoutMs = requestTimeoutMs - waitedMs
   }
 
+  #enqueue(queue: (() => void)[]): Promise<void> {
+    return new Promise((resolve) => {
+      queue.push(resolve)
+      if (!this.#isDraining) void this.#drainQueue()
+    })
+  }
+
   async #drainQueue(): Promise<void> {
     this.#isDraining = true
-    while (this.#waitingCount + this.#lowPriorityQueue.length > 0) {
+    while (this.#waitingCount + this.#socketQueue.length + this.#lowPriorityQueue.length > 0) {
       await this.#nextTurn()
       // Accept new connections before starting the backlog. No deadline applies to a connection while it waits in the
       // kernel's queue.
@@ -144,6 +157,7 @@ export class LoadShedder {
       }
       this.#startBatch(this.#highPriorityQueue)
       this.#startBatch(this.#queue)
+      this.#admitSockets()
       this.#hasNewConnection = false
       this.#resumeLowPriority()
     }
@@ -153,6 +167,12 @@ export class LoadShedder {
   #startBatch(queue: (() => void)[]): void {
     const size = this.#hasNewConnection ? 0 : Math.floor(queue.length * QUEUE_RATIO_PER_TURN)
     for (const start of queue.splice(0, Math.max(REQUESTS_PER_TURN, size))) start()
+  }
+
+  #admitSockets(): void {
+    const hasOtherWork = this.#hasNewConnection || this.#waitingCount > 0
+    for (const admit of this.#socketQueue.splice(0, hasOtherWork ? REQUESTS_PER_TURN : SOCKETS_PER_TURN))
+      admit()
   }
 
   get #waitingCount(): number {

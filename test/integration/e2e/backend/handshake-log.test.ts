@@ -20,6 +20,7 @@ beforeEach(async () => {
     acceptWebSocket,
     events: { requestFinished: (_route, _method, status) => loggedStatuses.push(status) },
     feeds: {
+      needsToken: () => false,
       async admit(id) {
         if (id !== SESSION_ID) throw new RequestRejectedError('overloaded', 'Try another server.')
         return () => ({ message() {}, pong() {}, closed() {} })
