@@ -8,13 +8,15 @@ import { RequestRejectedError } from '../problems.ts'
 export const MAX_QUEUE_LENGTH = 10_000
 /** The number of queued requests to start per event loop turn. Starting this many takes a few milliseconds. */
 export const REQUESTS_PER_TURN = 16
-/** The number of sockets to admit per turn while nothing else is waiting. Players who return together share their writes. */
-export const SOCKETS_PER_TURN = 64
 /**
  * When the queue is long, this fraction of the queued requests starts in each event loop turn. Requests that start
  * together share one write to the store, and larger writes are more efficient.
  */
 const QUEUE_RATIO_PER_TURN = 1 / 100
+/** A long queue of sockets gets a larger share of each turn, because the players who are back would otherwise delay the rest. */
+const SOCKET_RATIO_PER_TURN = 1 / 12
+/** Admitting a socket takes a millisecond or two, and clients reconnect if a long turn makes their pongs late. */
+export const MAX_SOCKETS_PER_TURN = 96
 /**
  * Between two batches of requests, the server accepts connections for at most this many event loop turns. The value is
  * less than `REQUESTS_PER_TURN`, so that the queue shrinks even if every new connection adds a request.
@@ -170,9 +172,8 @@ export class LoadShedder {
   }
 
   #admitSockets(): void {
-    const hasOtherWork = this.#hasNewConnection || this.#waitingCount > 0
-    for (const admit of this.#socketQueue.splice(0, hasOtherWork ? REQUESTS_PER_TURN : SOCKETS_PER_TURN))
-      admit()
+    const share = Math.min(MAX_SOCKETS_PER_TURN, this.#socketQueue.length * SOCKET_RATIO_PER_TURN)
+    for (const admit of this.#socketQueue.splice(0, Math.max(REQUESTS_PER_TURN, share))) admit()
   }
 
   get #waitingCount(): number {

@@ -5,23 +5,29 @@ import { silentLogger } from '#src/base/logger-port.ts'
 import { type HttpServer, listen } from '#src/platform/http/listen.ts'
 import { RequestRejectedError } from '#src/platform/http/problems.ts'
 import { systemRuntime } from '#src/platform/system-runtime.ts'
-import { EXPIRED_ID, FakeDeps, SESSION_ID } from '#support/backend/api-fixture.ts'
+import { EXPIRED_ID, FakeDeps, type LogLine, recordingLog, SESSION_ID } from '#support/backend/api-fixture.ts'
 import { eventually } from '#support/eventually.ts'
 import { Wire } from '#support/e2e/http-wire.ts'
 
+const STOPPING_ID = '00000000-0000-4000-8000-000000000503'
+
+let lines: LogLine[]
 let server: HttpServer
 let loggedStatuses: number[]
 
 beforeEach(async () => {
   loggedStatuses = []
+  lines = []
   const deps = new FakeDeps().appDeps(systemRuntime())
   const app = createApp({
     ...deps,
     acceptWebSocket,
+    log: recordingLog(lines),
     events: { requestFinished: (_route, _method, status) => loggedStatuses.push(status) },
     feeds: {
       needsToken: () => false,
       async admit(id) {
+        if (id === STOPPING_ID) throw new RequestRejectedError('shutting_down', 'Connect to another server.')
         if (id !== SESSION_ID) throw new RequestRejectedError('overloaded', 'Try another server.')
         return () => ({ message() {}, pong() {}, closed() {} })
       },
@@ -51,6 +57,12 @@ it.each([
   })
   await eventually('the log line', () => loggedStatuses[0])
   expect(loggedStatuses).toEqual([status])
+})
+
+it('[HTTP-1402] a stopping server logs a rejected handshake only at the debug level', async () => {
+  await handshake(STOPPING_ID).responses()
+  await eventually('the log line', () => loggedStatuses[0])
+  expect(lines).toMatchObject([{ level: 'debug' }])
 })
 
 it('[TEL-3] an open WebSocket is logged once', async () => {

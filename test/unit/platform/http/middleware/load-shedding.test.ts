@@ -1,6 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
 import { serveInMemory, type SimRequest } from '#support/simulation/world/sim-http.ts'
-import { LoadShedder, MAX_QUEUE_LENGTH } from '#src/platform/http/middleware/load-shedding.ts'
+import {
+  LoadShedder,
+  MAX_QUEUE_LENGTH,
+  MAX_SOCKETS_PER_TURN,
+} from '#src/platform/http/middleware/load-shedding.ts'
 import { testApp, testDeps, TIMEOUT_MS } from '../test-app.ts'
 
 const OVERLOADED = {
@@ -36,6 +40,19 @@ function createServer(turnMs = 1) {
   const send = (count: number) => Array.from({ length: count }, () => get(`/${sent++}`))
   return { ...deps, shedder, get, send, started }
 }
+
+it('[HTTP-1401] admits a limited number of sockets in batches and in order, however long they wait', async () => {
+  const { shedder, advance } = createServer(1_000)
+  const ids = [...Array(MAX_QUEUE_LENGTH).keys()]
+  const admitted: number[] = []
+  for (const id of ids) void shedder.admitSocket().then(() => admitted.push(id))
+  await expect(shedder.admitSocket()).rejects.toMatchObject({ code: 'overloaded' })
+
+  await advance(1_000)
+  expect(admitted).toHaveLength(MAX_SOCKETS_PER_TURN)
+  await advance(300_000)
+  expect(admitted).toEqual(ids)
+})
 
 describe('the queue', () => {
   it('starts a high-priority request ahead of a backlog, and keeps working on the backlog', async () => {

@@ -1,0 +1,65 @@
+import { expect, it, jest } from '@jest/globals'
+import { createFeeds, USER } from '#support/backend/feeds-fixture.ts'
+
+/** A server with room for two sockets, which admits none until `catchUp`. */
+async function busyServer() {
+  const turn = Promise.withResolvers<void>()
+  const server = await createFeeds({
+    identify: (userId) => ({ kind: 'player', userId, expiresAtMs: Infinity }),
+    loadShedder: { admitSocket: () => turn.promise },
+    maxFeeds: 2,
+  })
+  const joinQueue = async (query = {}) => {
+    const client = await server.connect(query)
+    client.say({ type: 'token', token: USER })
+    client.say({ type: 'ping' })
+    await server.advance(0)
+    return client
+  }
+  const catchUp = () => {
+    turn.resolve()
+    return server.advance(5_000)
+  }
+  return { ...server, joinQueue, catchUp }
+}
+
+it('[HTTP-1401] a socket keeps its place, and gets `queued` messages only if it has requested them', async () => {
+  const { joinQueue, advance, catchUp } = await busyServer()
+  const [current, older] = [await joinQueue({ queued: 'true' }), await joinQueue()]
+  await advance(40_000)
+  expect(current.take('queued')).toHaveLength(20)
+
+  await catchUp()
+  for (const { messages } of [current, older])
+    expect(messages.map(({ type }) => type)).toEqual(['session', 'pong'])
+})
+
+it('[HTTP-1401] a full server evicts anonymous sockets, but not the players in its queue', async () => {
+  const { joinQueue, connect } = await busyServer()
+  const [first, anonymous, second] = [await joinQueue(), await connect(), await joinQueue()]
+  await expect(connect()).rejects.toMatchObject({ code: 'overloaded' })
+  expect([first.closed, anonymous.closed, second.closed]).toMatchObject([
+    undefined,
+    { code: 1012 },
+    undefined,
+  ])
+})
+
+it('[HTTP-1401] a waiting socket cannot pile up messages, and costs no read once it has closed', async () => {
+  const { joinQueue, store, catchUp } = await busyServer()
+  const find = jest.spyOn(store, 'find')
+  const client = await joinQueue()
+  for (let count = 0; count < 5; count++) client.say({ type: 'ping', padding: 'x'.repeat(16_000) })
+  expect(client.closed).toMatchObject({ code: 4429 })
+
+  await catchUp()
+  expect(find).not.toHaveBeenCalled()
+})
+
+it('[HTTP-1402] the only server closes all of its sockets at once when it stops', async () => {
+  const { feeds, connect, advance } = await createFeeds({ isOnlyServer: () => true })
+  const clients = [await connect(), await connect()]
+  void feeds.stop()
+  await advance(0)
+  expect(clients).toMatchObject([{ closed: { code: 1012 } }, { closed: { code: 1012 } }])
+})
