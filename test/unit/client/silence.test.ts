@@ -81,6 +81,15 @@ it.each([
   expect(hosts()).toEqual(['us', 'eu'])
 })
 
+it('[CLIENT-14] a client sends no pings while its server is busy', async () => {
+  receiveTicket({ match: MATCH })
+  home.receive({ type: 'busy' })
+  await pass(2_900)
+  expect(home.sent).toHaveLength(0)
+  await pass(100)
+  expect(home.sent).toHaveLength(1)
+})
+
 it('[CLIENT-2] an unresponsive server is reported to the other servers, nearest first', async () => {
   await pass(6_100)
   expect(FakeSocket.newest.url).toBe(
