@@ -1,13 +1,15 @@
 import { expect, it, jest } from '@jest/globals'
+import { MAX_SOCKETS_PER_PLAYER } from '#src/backend/live/player-sockets.ts'
 import { createFeeds, USER } from '#support/backend/feeds-fixture.ts'
 
 /** A server with room for two sockets, which admits none until `catchUp`. */
-async function busyServer() {
+async function busyServer(deps = {}) {
   const turn = Promise.withResolvers<void>()
   const server = await createFeeds({
     identify: (userId) => ({ kind: 'player', userId, expiresAtMs: Infinity }),
     loadShedder: { admitSocket: () => turn.promise },
     maxFeeds: 2,
+    ...deps,
   })
   const joinQueue = async (query = {}) => {
     const client = await server.connect(query)
@@ -43,6 +45,24 @@ it('[HTTP-1401] a full server evicts anonymous sockets, but not the players in i
     { code: 1012 },
     undefined,
   ])
+})
+
+it('[HTTP-1401] one account keeps only a few places', async () => {
+  const { joinQueue, advance } = await busyServer({ maxFeeds: 100 })
+  const clients = await Promise.all(Array.from({ length: 50 }, () => joinQueue()))
+  await advance(6_000)
+  expect(clients.filter(({ closed }) => !closed)).toHaveLength(MAX_SOCKETS_PER_PLAYER)
+})
+
+it('[HTTP-1401] only guests count toward the limit of their address while they wait', async () => {
+  const accounts = await busyServer({ maxFeeds: 4, allowsGuests: true })
+  await accounts.joinQueue()
+  await expect(accounts.joinQueue()).resolves.toMatchObject({ closed: undefined })
+
+  const guest = { kind: 'player', userId: USER, expiresAtMs: Infinity, guestNetwork: '' }
+  const guests = await busyServer({ maxFeeds: 4, allowsGuests: true, identify: () => guest })
+  await guests.joinQueue()
+  await expect(guests.joinQueue()).rejects.toMatchObject({ code: 'rate_limited' })
 })
 
 it('[HTTP-1401] a waiting socket cannot pile up messages, and costs no read once it has closed', async () => {
