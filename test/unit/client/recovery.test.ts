@@ -171,14 +171,17 @@ describe('a restarted server that is slow to admit the player', () => {
   const connections = () =>
     FakeSocket.all.length + ['regions', 'ticket', 'moves'].flatMap((action) => game.sent(action)).length
 
-  it.each([[['eu']], [REGIONS]] as const)(
-    '[CLIENT-15, CLIENT-1400] in %j gets no other connection, and then the move on the socket',
-    async (regions) => {
+  it.each([
+    [['eu'], 40],
+    [REGIONS, 4],
+  ] as const)(
+    '[CLIENT-15, CLIENT-1400] in %j gets no other connection for %i s, and then the move on the socket',
+    async (regions, seconds) => {
       await joinQueue(regions)
       const before = connections()
       game.respond = () => delayed(300, APPLIED)
       const move = sendMove()
-      await stayQueued(40)
+      await stayQueued(seconds)
       expect(connections()).toBe(before)
 
       game.admit()
@@ -187,6 +190,14 @@ describe('a restarted server that is slow to admit the player', () => {
       expect(game.sent('moves').map(({ transport }) => transport)).toEqual(['socket'])
     },
   )
+
+  it('[CLIENT-15] does not keep the player from a faster server', async () => {
+    await joinQueue(REGIONS)
+    game.ignoresSockets = false
+    const move = sendMove()
+    await stayQueued(8)
+    expect(move.outcome).toBe('applied')
+  })
 
   it('[CLIENT-15] is abandoned after a minute', async () => {
     await joinQueue(['eu'])
@@ -228,6 +239,22 @@ it.each(['ignoresProbes', 'ignoresSockets'] as const)(
     expect(game.socket === oldSocket).toBe(false)
   },
 )
+
+it('[CLIENT-2] a phone that reports a new network does not wait for a probe on the previous one', async () => {
+  const device = new EventTarget()
+  Object.assign(globalThis, { addEventListener: device.addEventListener.bind(device) })
+  await start(['eu']).finally(() => Reflect.deleteProperty(globalThis, 'addEventListener'))
+  stopServers()
+  await game.pass(3_000)
+  game.downHosts = []
+  game.ignoresProbes = true
+  const move = sendMove()
+  await game.pass(1_500)
+
+  device.dispatchEvent(new Event('online'))
+  await game.pass(200)
+  expect(move.outcome).toBe('applied')
+})
 
 describe('a move that fails', () => {
   it.each<[string, string, Reply, Reply]>([
