@@ -111,7 +111,7 @@ export function memoryMatchmaking(
       ...memoryMatchPorts(),
       region: 'eu',
       storeLimit: IDLE_STORE_LIMIT,
-      health: { problem: undefined, isBusy: false },
+      health: { problem: undefined, busySinceMs: undefined },
       findRegion: async () => undefined,
       reportDiscard: failOnDiscard,
       runtime,

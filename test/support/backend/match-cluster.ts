@@ -70,7 +70,7 @@ export function createCluster(
     /** The number of direct messages with match rows that are lost next. */
     lostMessages: 0,
     problem: undefined as HealthProblem | undefined,
-    isBusy: false,
+    busySinceMs: undefined,
     isMainAlive: true,
   }
   const member = (name: 'main' | 'regional', self: string): MeshMember => ({

@@ -39,7 +39,7 @@ export interface OutageMonitorDeps {
  * own work delays a probe does not count.
  */
 export class OutageMonitor {
-  /** When the last outage before this server's start ended. If no other server was running, that is the start itself. */
+  /** When the cluster last came back from an outage, as of this server's start. */
   restartedAtMs = -Infinity
   readonly #deps: OutageMonitorDeps
   readonly #stop = new AbortController()

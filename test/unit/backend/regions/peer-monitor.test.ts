@@ -6,7 +6,7 @@ import { IDLE_STORE_LIMIT, NO_PEERS } from '#support/memory-matches.ts'
 const IDLE = {
   discovery: NO_PEERS,
   storeLimit: IDLE_STORE_LIMIT,
-  health: { isBusy: false },
+  health: { busySinceMs: undefined },
   outageMonitor: { restartedAtMs: -Infinity },
 }
 
@@ -15,11 +15,11 @@ describe('a busy server', () => {
   async function surgesAfter(event: string, isBusyAt: (second: number) => boolean): Promise<number[][]> {
     const { runtime, advance } = manualRuntime()
     const atMs = runtime.wallNowMs()
-    const health = { isBusy: false }
+    const health = { busySinceMs: undefined as number | undefined }
     const outageMonitor = { restartedAtMs: event === 'restart' ? atMs : -Infinity }
     const peers = new PeerMonitor({ ...IDLE, health, outageMonitor, runtime })
     for (let second = 0; second < 120; second += 2) {
-      health.isBusy = isBusyAt(second)
+      health.busySinceMs = isBusyAt(second) ? (health.busySinceMs ?? runtime.wallNowMs()) : undefined
       peers.recordRenewals(
         event === 'failure' ? [{ runId: 'crashed', renewedAt: atMs, isShedding: false }] : [],
       )
@@ -30,8 +30,8 @@ describe('a busy server', () => {
 
   describe.each(['restart', 'failure'])('after a %s', (event) => {
     it('[MATCH-1400] stops the clocks until it has caught up, and a later flood does not', async () => {
-      expect(await surgesAfter(event, (second) => second <= 30 || second >= 40)).toEqual([[0, 30]])
-      expect(await surgesAfter(event, (second) => second >= 12)).toEqual([])
+      expect(await surgesAfter(event, (second) => second <= 30 || second >= 34)).toEqual([[0, 30]])
+      expect(await surgesAfter(event, (second) => second >= 6)).toEqual([])
     })
 
     it('[MATCH-1400] stops them for at most a minute', async () => {
