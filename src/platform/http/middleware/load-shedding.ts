@@ -19,7 +19,7 @@ const SOCKET_RATIO_PER_TURN = 1 / 12
 export const MAX_SOCKETS_PER_TURN = 96
 /**
  * Between two batches of requests, the server accepts connections for at most this many event loop turns. The value is
- * less than `REQUESTS_PER_TURN`, so that the queue shrinks even if every new connection adds a request.
+ * less than `REQUESTS_PER_TURN`, so that the queue shrinks even if every turn adds a request.
  */
 const MAX_ACCEPT_TURNS = REQUESTS_PER_TURN - 1
 /**
@@ -57,9 +57,10 @@ export class LoadShedder {
   readonly #queue: (() => void)[] = []
   readonly #highPriorityQueue: (() => void)[] = []
   readonly #lowPriorityQueue: { readonly shedAtMs: number; readonly resume: () => void }[] = []
-  readonly #socketQueue: (() => void)[] = []
+  /** `MAX_WEBSOCKETS` bounds this queue, because a socket leaves it when it closes. */
+  readonly #socketQueue = new Map<object, () => void>()
   #isDraining = false
-  #hasNewConnection = false
+  #newConnections = 0
   #warnedAtMs = -Infinity
 
   constructor(deps: LoadShedderDeps) {
@@ -89,10 +90,15 @@ export class LoadShedder {
     if (isDisconnected()) this.#rejectRequest(locals, false)
   }
 
-  /** Resolves when a new socket may load its player. The wait has no timeout, because a rejected player would only return. */
-  async admitSocket(): Promise<void> {
-    if (this.#socketQueue.length >= MAX_QUEUE_LENGTH) throw OVERLOADED
-    await this.#enqueue(this.#socketQueue)
+  /** Resolves when a new socket may load its player. There is no timeout, because a rejected player would reconnect at once. */
+  admitSocket(socket: object): Promise<void> {
+    return this.#wait((resume) => this.#socketQueue.set(socket, resume))
+  }
+
+  /** Ends the socket's wait. */
+  releaseSocket(socket: object): void {
+    this.#socketQueue.get(socket)?.()
+    this.#socketQueue.delete(socket)
   }
 
   readonly lowPriorityMiddleware: RequestHandler = async (_req, res, next) => {
@@ -105,11 +111,7 @@ export class LoadShedder {
     if (this.#lowPriorityQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
 
     const shedAtMs = runtime.monotonicNowMs() + requestTimeoutMs * MAX_LOW_PRIORITY_WAIT_RATIO
-    await new Promise<void>((resume) => {
-      this.#lowPriorityQueue.push({ shedAtMs, resume })
-      if (!this.#isDraining) void this.#drainQueue()
-    })
-
+    await this.#wait((resume) => this.#lowPriorityQueue.push({ shedAtMs, resume }))
     if (runtime.monotonicNowMs() >= shedAtMs) this.#rejectRequest(locals)
   }
 
@@ -126,54 +128,57 @@ export class LoadShedder {
 
   /** Call this for each new connection. */
   connectionAccepted(): void {
-    this.#hasNewConnection = true
+    this.#newConnections += 1
   }
 
   async #waitInQueue(queue: (() => void)[], locals: RequestLocals): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#deps
     if (queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
     const queuedAtMs = runtime.monotonicNowMs()
-    await this.#enqueue(queue)
+    await this.#wait((resume) => queue.push(resume))
     const waitedMs = runtime.monotonicNowMs() - queuedAtMs
     if (waitedMs > requestTimeoutMs * MAX_WAIT_RATIO) this.#rejectRequest(locals)
     locals.timeoutMs = requestTimeoutMs - waitedMs
   }
 
-  #enqueue(queue: (() => void)[]): Promise<void> {
+  #wait(enqueue: (resume: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
-      queue.push(resolve)
+      enqueue(resolve)
       if (!this.#isDraining) void this.#drainQueue()
     })
   }
 
   async #drainQueue(): Promise<void> {
     this.#isDraining = true
-    while (this.#waitingCount + this.#socketQueue.length + this.#lowPriorityQueue.length > 0) {
+    while (this.#waitingCount + this.#socketQueue.size + this.#lowPriorityQueue.length > 0) {
       await this.#nextTurn()
       // Accept new connections before starting the backlog. No deadline applies to a connection while it waits in the
       // kernel's queue.
-      for (let turn = 1; this.#hasNewConnection && turn < MAX_ACCEPT_TURNS; turn++) {
+      for (let turn = 1; this.#newConnections > 0 && turn < MAX_ACCEPT_TURNS; turn++) {
         this.#startBatch(this.#highPriorityQueue)
-        this.#hasNewConnection = false
+        // Several listeners can add requests much faster than one.
+        if (this.#newConnections > 1) this.#startBatch(this.#queue)
+        this.#newConnections = 0
         await this.#nextTurn()
       }
       this.#startBatch(this.#highPriorityQueue)
       this.#startBatch(this.#queue)
       this.#admitSockets()
-      this.#hasNewConnection = false
+      this.#newConnections = 0
       this.#resumeLowPriority()
     }
     this.#isDraining = false
   }
 
   #startBatch(queue: (() => void)[]): void {
-    const size = this.#hasNewConnection ? 0 : Math.floor(queue.length * QUEUE_RATIO_PER_TURN)
+    const size = this.#newConnections > 0 ? 0 : Math.floor(queue.length * QUEUE_RATIO_PER_TURN)
     for (const start of queue.splice(0, Math.max(REQUESTS_PER_TURN, size))) start()
   }
 
   #admitSockets(): void {
-    const share = Math.min(MAX_SOCKETS_PER_TURN, this.#socketQueue.length * SOCKET_RATIO_PER_TURN)
-    for (const admit of this.#socketQueue.splice(0, Math.max(REQUESTS_PER_TURN, share))) admit()
+    const share = Math.min(MAX_SOCKETS_PER_TURN, this.#socketQueue.size * SOCKET_RATIO_PER_TURN)
+    const batch = this.#socketQueue.keys().take(Math.max(REQUESTS_PER_TURN, share))
+    for (const socket of batch) this.releaseSocket(socket)
   }
 
   get #waitingCount(): number {

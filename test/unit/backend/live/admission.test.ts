@@ -5,9 +5,16 @@ import { createFeeds, USER } from '#support/backend/feeds-fixture.ts'
 /** A server with room for two sockets, which admits none until `catchUp`. */
 async function busyServer(deps = {}) {
   const turn = Promise.withResolvers<void>()
+  const waiting = new Set<object>()
   const server = await createFeeds({
     identify: (userId) => ({ kind: 'player', userId, expiresAtMs: Infinity }),
-    loadShedder: { admitSocket: () => turn.promise },
+    loadShedder: {
+      admitSocket(socket) {
+        waiting.add(socket)
+        return turn.promise
+      },
+      releaseSocket: (socket) => waiting.delete(socket),
+    },
     maxFeeds: 2,
     ...deps,
   })
@@ -22,7 +29,7 @@ async function busyServer(deps = {}) {
     turn.resolve()
     return server.advance(5_000)
   }
-  return { ...server, joinQueue, catchUp }
+  return { ...server, waiting, joinQueue, catchUp }
 }
 
 it('[HTTP-1401] a socket keeps its place, and gets `queued` messages only if it has requested them', async () => {
@@ -65,12 +72,13 @@ it('[HTTP-1401] only guests count toward the limit of their address while they w
   await expect(guests.joinQueue()).rejects.toMatchObject({ code: 'rate_limited' })
 })
 
-it('[HTTP-1401] a waiting socket cannot pile up messages, and costs no read once it has closed', async () => {
-  const { joinQueue, store, catchUp } = await busyServer()
+it('[HTTP-1401] a waiting socket cannot pile up messages, and costs nothing once it has closed', async () => {
+  const { joinQueue, store, waiting, catchUp } = await busyServer()
   const find = jest.spyOn(store, 'find')
   const client = await joinQueue()
   for (let count = 0; count < 5; count++) client.say({ type: 'ping', padding: 'x'.repeat(16_000) })
   expect(client.closed).toMatchObject({ code: 4429 })
+  expect(waiting.size).toBe(0)
 
   await catchUp()
   expect(find).not.toHaveBeenCalled()

@@ -41,17 +41,16 @@ function createServer(turnMs = 1) {
   return { ...deps, shedder, get, send, started }
 }
 
-it('[HTTP-1401] admits a limited number of sockets in batches and in order, however long they wait', async () => {
+it('[HTTP-1401] admits sockets in batches and in order, however long they wait', async () => {
   const { shedder, advance } = createServer(1_000)
-  const ids = [...Array(MAX_QUEUE_LENGTH).keys()]
-  const admitted: number[] = []
-  for (const id of ids) void shedder.admitSocket().then(() => admitted.push(id))
-  await expect(shedder.admitSocket()).rejects.toMatchObject({ code: 'overloaded' })
+  const sockets = Array.from({ length: 3_000 }, (_, id) => ({ id }))
+  const admitted: object[] = []
+  for (const socket of sockets) void shedder.admitSocket(socket).then(() => admitted.push(socket))
 
   await advance(1_000)
   expect(admitted).toHaveLength(MAX_SOCKETS_PER_TURN)
   await advance(300_000)
-  expect(admitted).toEqual(ids)
+  expect(admitted).toEqual(sockets)
 })
 
 describe('the queue', () => {
@@ -72,6 +71,16 @@ describe('the queue', () => {
       await advance(1)
     }
     expect(responses).toBe(100)
+  })
+
+  it('keeps starting requests while every turn accepts many connections', async () => {
+    const { shedder, advance, send, started } = createServer()
+    void send(100)
+    for (let turn = 0; turn < 8; turn++) {
+      for (let count = 0; count < 32; count++) shedder.connectionAccepted()
+      await advance(1)
+    }
+    expect(started).toHaveLength(100)
   })
 
   it('[HTTP-44] starts 16 requests per event loop turn, in arrival order', async () => {
