@@ -12,6 +12,8 @@ export interface Panel {
   readonly lines: readonly { readonly values: readonly number[]; readonly color: string }[]
   /** The number of values between two labels on the horizontal axis. */
   readonly tickInterval: number
+  /** The number of values per unit of the horizontal axis. The default is 1. */
+  readonly valuesPerUnit?: number
   /** A range of values to mark in red. The horizontal axis counts from its start. */
   readonly highlight?: readonly [number, number]
 }
@@ -38,7 +40,7 @@ export function drawPanels(heading: string, panels: readonly Panel[]): string {
   ].join('\n')
 }
 
-function drawPanel({ title, lines, tickInterval, highlight }: Panel): string {
+function drawPanel({ title, lines, tickInterval, valuesPerUnit = 1, highlight }: Panel): string {
   const length = lines[0]?.values.length ?? 0
   const [start, end] = highlight ?? [0, 0]
   const max = roundUp(Math.max(1, ...lines.flatMap(({ values }) => values)))
@@ -54,8 +56,8 @@ function drawPanel({ title, lines, tickInterval, highlight }: Panel): string {
       `<path d="M0 ${y(value)}H${PLOT.width}" stroke="#d8dee4"/><text x="-6" y="${y(value) + 4}" text-anchor="end">${value}</text>`,
   )
   const ticks = Array.from({ length: Math.floor((length - start) / tickInterval) + 1 }, (_, index) => {
-    const label = index * tickInterval
-    return `<text x="${x(start + label)}" y="${PLOT.height + 16}" text-anchor="middle">${label}</text>`
+    const offset = index * tickInterval
+    return `<text x="${x(start + offset)}" y="${PLOT.height + 16}" text-anchor="middle">${offset / valuesPerUnit}</text>`
   })
   const polylines = lines.map(
     ({ values, color }) =>

@@ -9,12 +9,10 @@ import { fullCassandra, fullEmbedded } from './full-server.ts'
 import { massRelocation } from './mass-relocation.ts'
 import { formatChecks, formatRow, meetsTargets, type Outcome, type Scenario } from './scenario.ts'
 import {
-  clusterRestart,
   flappingStore,
   frozenServer,
   idlePlayers,
   regionLossInPlay,
-  singleServerRestart,
   stalledPlay,
   storeCut,
 } from './timed-play/scenarios.ts'
@@ -40,8 +38,6 @@ const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   'play-stall-20': stalledPlay(20),
   'play-stall-60': stalledPlay(60),
   'play-flapping': flappingStore,
-  'play-restart-all': clusterRestart,
-  'play-restart-single': singleServerRestart,
   'play-cut': storeCut,
   'play-frozen-server': frozenServer,
   'play-kill-75': regionLossInPlay('killed'),

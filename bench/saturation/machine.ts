@@ -9,7 +9,7 @@ export function prepareMachine(): Machine {
 }
 
 function createDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'gamemesh-saturation-'))
+  const directory = mkdtempSync(join(tmpdir(), 'gamemesh-bench-'))
   // After a signal, the servers are still writing to the directory.
   process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
   // By default, these signals would skip the `exit` handler.

@@ -14,10 +14,11 @@ import { Duel } from './duel.ts'
 import type { State } from '../../../test/support/load/timed-rules.ts'
 
 export const PLAYER_KEY = 'the key that signs the tokens of the benchmark'
-const QUEUE = {
+export const QUEUE = {
   ...QUEUES.duel,
   rules: join(import.meta.dirname, '../../../test/support/load/timed-rules.ts'),
 }
+const REGIONS: readonly string[] = ['eu', 'us']
 const CONCURRENCY = 16
 /** Covers a whole turn and the time that players get to reconnect, or the first retry of a webhook. */
 const WAIT_TIMEOUT_MS = 30_000
@@ -29,7 +30,8 @@ export type Arena = Awaited<ReturnType<typeof startArena>>
 export interface PlayedDuel {
   readonly duel: Duel
   readonly state: State
-  readonly isResultDelivered: boolean
+  /** Omitted if the queue has no webhook. */
+  readonly isResultDelivered?: boolean
 }
 
 export function playerToken(userId: string): string {
@@ -38,9 +40,9 @@ export function playerToken(userId: string): string {
 
 /**
  * Starts a protected cluster for timed matches on Cassandra. By default, a duel's first player is in the first region and
- * the second player is in the second region. Without regions, the main server is the only server.
+ * the second player is in the second region.
  */
-export async function startArena(directory: string, regions: readonly string[] = ['eu', 'us']) {
+export async function startArena(directory: string) {
   await using stack = new AsyncDisposableStack()
   const deliveredMatchIds = new Set<string>()
   const receiver = stack.use(
@@ -55,7 +57,7 @@ export async function startArena(directory: string, regions: readonly string[] =
   await euStoreLink.forward(Number(proxy.address.split(':')[1]), linkPort, '127.0.0.1')
 
   const queues = { timed: { ...QUEUE, webhook: receiver.url } }
-  let servers = await startServers(cluster, queues, regions, { CASSANDRA_HOSTS: `127.0.0.1:${linkPort}` })
+  const servers = await startServers(cluster, queues, { CASSANDRA_HOSTS: `127.0.0.1:${linkPort}` })
   const urls = servers.map(({ url }) => url)
   const duels: Duel[] = []
   const clients = stack.use(new DisposableStack())
@@ -65,7 +67,7 @@ export async function startArena(directory: string, regions: readonly string[] =
     return startSession(urls, userId, homes[seat] ?? 'main', { token: playerToken(userId) })
   }
 
-  async function addDuels(count: number, { hasIdlePlayer = false, homes = regions } = {}): Promise<Duel[]> {
+  async function addDuels(count: number, { hasIdlePlayer = false, homes = REGIONS } = {}): Promise<Duel[]> {
     const first = duels.length
     const numbers = Array.from({ length: count }, (_, index) => first + index)
     const connectPair = async (number: number) => {
@@ -90,13 +92,6 @@ export async function startArena(directory: string, regions: readonly string[] =
 
     if (fault === 'killed') await server.kill()
     else server.freeze()
-  }
-
-  /** Kills every server, starts them again after the delay, and resolves when all are ready. */
-  async function restartServers(delayMs: number): Promise<void> {
-    await Promise.all(servers.map((server) => server.kill()))
-    await sleep(delayMs)
-    servers = await Promise.all(servers.map(({ env }) => cluster.addServer(env)))
   }
 
   /** Stops each duel just before it reads the match, so that no timer fires in between. Then ends the matches. */
@@ -126,7 +121,6 @@ export async function startArena(directory: string, regions: readonly string[] =
     addDuels,
     stallStore,
     failFirstRegion,
-    restartServers,
     finish,
   })
 }
@@ -137,12 +131,7 @@ export async function waitUntil(isDone: () => boolean): Promise<void> {
   while (!isDone() && performance.now() < deadlineMs) await sleep(POLL_MS)
 }
 
-async function startServers(
-  cluster: Cluster,
-  MATCH_QUEUES: object,
-  regions: readonly string[],
-  euEnv: Env,
-): Promise<ServerProcess[]> {
+async function startServers(cluster: Cluster, MATCH_QUEUES: object, euEnv: Env): Promise<ServerProcess[]> {
   const main = await cluster.addServer({ MATCH_QUEUES })
   const addRegion = async (region: string) => {
     const PORT = String(await freePorts(1))
@@ -150,13 +139,17 @@ async function startServers(
     return cluster.addRegion(main, region, { ...settings, ...(region === 'eu' && euEnv) })
   }
 
-  const servers = [main, ...(await Promise.all(regions.map(addRegion)))]
-  for (const { url } of servers) await waitForRegions(url, regions)
+  const servers = [main, ...(await Promise.all(REGIONS.map(addRegion)))]
+  for (const { url } of servers) await waitForRegions(url, REGIONS)
   return servers
 }
 
-function readState(url: string, { matchId, sessions }: Duel): Promise<State> {
-  const headers = { authorization: `Bearer ${playerToken(sessions[0].userId)}` }
+export function readState(
+  url: string,
+  { matchId, sessions }: Duel,
+  token = playerToken(sessions[0].userId),
+): Promise<State> {
+  const headers = { authorization: `Bearer ${token}` }
   return eventually(`the match ${matchId} can be read`, async () => {
     const response = await fetch(`${url}/game/matches/${matchId}`, { headers })
     return ((await response.json()) as { state?: State }).state

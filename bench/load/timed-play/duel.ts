@@ -8,7 +8,7 @@ const MAX_THINKING_MS = 7_000
 /** How long a player takes to repeat a move after the game has shown an error. */
 const REPEAT_AFTER_MS = 1_000
 
-type TimedMatch = Match<{ state: State; move: Move }>
+export type TimedMatch = Match<{ state: State; move: Move }>
 
 /** A turn as its player experienced it. A time is Infinity until the event happens. */
 export interface Turn {
@@ -38,7 +38,7 @@ export class Duel implements Disposable {
   }
 
   async start(): Promise<void> {
-    await Promise.all(this.sessions.map((session, seat) => this.#join(session, seat)))
+    await Promise.all(this.sessions.map((session) => this.join(session)))
   }
 
   /** Returns the first turn that a player saw after the given time. */
@@ -51,7 +51,9 @@ export class Duel implements Disposable {
     for (const session of this.sessions) session.disconnect()
   }
 
-  async #join(session: GameSession, seat: number): Promise<void> {
+  /** Starts one of the two players. */
+  async join(session: GameSession): Promise<void> {
+    const seat = this.sessions.indexOf(session)
     const match: TimedMatch = await session.play('timed', { pool: this.sessions[0].userId })
     this.matchId = match.id
     if (this.hasIdlePlayer && seat === 1) return

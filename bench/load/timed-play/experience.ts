@@ -15,7 +15,7 @@ export function summarize(played: readonly PlayedDuel[]) {
     errors: active.flatMap(({ duel }) => duel.errors),
     lostMoves: played.flatMap(lostMoveIds).length,
     repeatedMoves: played.flatMap(repeatedMoveIds).length,
-    missingResults: played.filter(({ isResultDelivered }) => !isResultDelivered).length,
+    missingResults: played.filter(({ isResultDelivered }) => isResultDelivered === false).length,
   }
 }
 

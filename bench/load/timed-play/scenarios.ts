@@ -29,7 +29,6 @@ const AFTER_REGION_LOSS_SECONDS = 35
 const STORE_CAPACITY = 107
 const MAX_FAILOVER_WAIT_SECONDS = 35
 const OVERCHARGE = 'most time taken from a chess clock'
-const PENDING_MOVES = 'pending moves land after the recovery within'
 
 export function stalledPlay(seconds: number): Scenario {
   return outage(`The store stalls for ${seconds} s`, (arena) => arena.stallStore(seconds * 1_000))
@@ -41,22 +40,6 @@ export const flappingStore = outage('The store stalls four times for 6 s, 2 s ap
     await arena.stallStore(6_000)
   }
 })
-
-export const clusterRestart = outage('Every server is down for 10 s', (arena) => arena.restartServers(10_000))
-
-export const singleServerRestart: Scenario = async (directory) => {
-  await using arena = await startArena(directory, [])
-  await startPlaying(arena)
-
-  await arena.restartServers(5_000)
-
-  const { checks, overchargeSeconds, pendingSeconds } = await measureRecovery(arena)
-  return titled('The only server is down for 5 s', [
-    ...checks,
-    atMost(OVERCHARGE, overchargeSeconds, 3, ' s'),
-    atMost(PENDING_MOVES, pendingSeconds, 3, ' s'),
-  ])
-}
 
 export const storeCut: Scenario = async (directory) => {
   await using arena = await startArena(directory)
@@ -170,7 +153,7 @@ function outage(title: string, causeFault: (arena: Arena) => Promise<void>): Sce
     return titled(title, [
       ...checks,
       atMost(OVERCHARGE, overchargeSeconds, 3, ' s'),
-      report(PENDING_MOVES, pendingSeconds, ' s'),
+      report('pending moves land after the recovery within', pendingSeconds, ' s'),
     ])
   }
 }

@@ -8,8 +8,8 @@ describe('the benchmark options', () => {
   })
 
   it('select a group of scenarios by its prefix', () => {
-    expect(parseOptions(['--scenario', 'stall,play-restart'])).toMatchObject({
-      scenarios: ['stall', 'play-restart-all', 'play-restart-single'],
+    expect(parseOptions(['--scenario', 'stall,play-stall'])).toMatchObject({
+      scenarios: ['stall', 'play-stall-8', 'play-stall-20', 'play-stall-60'],
     })
   })
 

@@ -15,6 +15,8 @@ export interface State {
 export interface Move {
   readonly id: number
   readonly turn: number
+  /** Replaces `TURN_MS` for the opponent's next turn. */
+  readonly nextTurnMs?: number
 }
 
 export function reduce(
@@ -30,23 +32,27 @@ export function reduce(
   if (event.type === 'leave') return { state, result: { loser: event.userId } }
   if (event.type !== 'move') return { state }
 
-  const { id, turn } = event.move as Move
+  const { id, turn, nextTurnMs } = event.move as Move
   if (state.players[turn % 2] !== event.userId) return { error: 'That turn is not yours.' }
 
   // A move for a finished turn is recorded too. Rejecting it would hide a move that is applied twice.
   const next = { ...state, moveIds: [...state.moveIds, id] }
-  return turn === state.turns.length ? finishTurn(next, nowMs, false) : { state: next }
+  return turn === state.turns.length ? finishTurn(next, nowMs, false, nextTurnMs) : { state: next }
 }
 
 export function view(state: State): State {
   return state
 }
 
-function finishTurn(state: State, nowMs: number, isLost: boolean): RulesOutcome<State> {
+function finishTurn(state: State, nowMs: number, isLost: boolean, nextTurnMs?: number): RulesOutcome<State> {
   const turn = { chargedMs: nowMs - state.turnStartedAtMs, isLost }
-  return startTurn({ ...state, turns: [...state.turns, turn] }, nowMs)
+  return startTurn({ ...state, turns: [...state.turns, turn] }, nowMs, nextTurnMs)
 }
 
-function startTurn(state: Omit<State, 'turnStartedAtMs'>, nowMs: number): RulesOutcome<State> {
-  return { state: { ...state, turnStartedAtMs: nowMs }, timerAtMs: nowMs + TURN_MS }
+function startTurn(
+  state: Omit<State, 'turnStartedAtMs'>,
+  nowMs: number,
+  turnMs = TURN_MS,
+): RulesOutcome<State> {
+  return { state: { ...state, turnStartedAtMs: nowMs }, timerAtMs: nowMs + turnMs }
 }
