@@ -4,6 +4,7 @@ import { onStopSignals } from '../signals.ts'
 import { CommandError, printNotice } from '../terminal.ts'
 import { type Game, Player } from './player.ts'
 import { describeError, findBottleneck, type Report, Statistics, type Step } from './report.ts'
+import { installCheapTransport } from './transport.ts'
 
 export const MAX_PLAYERS = 20_000
 const FIRST_STEP_PLAYERS = 200
@@ -22,6 +23,7 @@ interface Plan extends Omit<Game, 'statistics'> {
 
 /** Adds players in steps, measures each step, and then checks every player's moves. */
 export async function runLoad(plan: Plan): Promise<Report> {
+  installCheapTransport()
   const stop = new AbortController()
   const { signal } = stop
   const statistics = new Statistics((error) => stop.abort(new CommandError(describeError(error))))
