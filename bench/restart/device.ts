@@ -9,8 +9,8 @@ import { WebSocket } from 'ws'
 
 /** The start of the message with which a server delivers a player's match to a new socket. */
 const MATCH_MESSAGE = '{"type":"ticket"'
-/** Caddy signs its own certificate. */
-const TLS = { secureContext: createSecureContext(), rejectUnauthorized: false }
+/** Caddy signs its own certificate. The default, post-quantum key exchange would nearly double the generator's cost. */
+const TLS = { secureContext: createSecureContext({ ecdhCurve: 'X25519' }), rejectUnauthorized: false }
 const ABORTED = new DOMException('This operation was aborted', 'AbortError')
 
 /** Connections to these ports fail without a system call, because one core cannot make that many attempts. */
@@ -18,7 +18,7 @@ export const closedPorts = new Set<number>()
 
 const currentDevice = new AsyncLocalStorage<Device>()
 
-/** One player's network: an address, a connection pool and a TLS session cache. */
+/** One player's network: an address, a connection pool and TLS sessions. */
 export class Device {
   /** The number of TCP connections that this device has opened. */
   connections = 0

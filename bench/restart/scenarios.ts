@@ -54,7 +54,8 @@ export const SCENARIOS = {
   },
   caddy: {
     title: 'A new version is deployed behind Caddy',
-    players: 1_000,
+    // A TLS handshake costs the generator more than it costs Caddy.
+    players: 500,
     fault: 'deploy',
     setup: 'caddy',
     targets: {},
