@@ -231,6 +231,14 @@ describe('a match', () => {
     expect(updates().map(({ atMs }) => atMs)).toEqual([5_000, 10_000])
   })
 
+  it('[CLIENT-14] retries at the same server while that server is busy', async () => {
+    respond = () => [503, { code: 'overloaded' }, '1']
+    void keepUpdating(joinMatch(), 1)
+    await pass(10_000, sendBusy)
+    expect(updates().length).toBeGreaterThan(1)
+    expect(new Set(updates().map(({ host }) => host)).size).toBe(1)
+  })
+
   it('[CLIENT-14] fails at once if Retry-After is later than the last retry', async () => {
     respond = () => [429, { code: 'rate_limited' }, '86400']
     await expect(joinMatch().leave()).rejects.toMatchObject({ retryAfterMs: 86_400_000 })
