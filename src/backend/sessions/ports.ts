@@ -110,6 +110,8 @@ export interface SessionStore {
     known?: Session,
     leadMs?: number,
   ): Promise<KeepAliveResult | undefined>
+  /** Returns the time of the last keep-alive, if the call that returned `known` had to read it. Makes no query. */
+  knownKeepAliveMs?(known: Session): number | undefined
   /** Relocates a session to another region with `decideRelocation`. Returns undefined if the session does not exist. */
   relocate(
     sessionId: string,

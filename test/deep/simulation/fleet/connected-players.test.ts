@@ -27,10 +27,10 @@ interface View {
 }
 
 /** Starts two servers without faults, and records the arguments of their statements. */
-async function startFleet() {
+async function startFleet(ttlMs = TTL_MS) {
   const world = new FleetWorld(1, {
     ...randomPlan(1, 0),
-    sessionSettings: { policy: 'resume', ttlMs: TTL_MS },
+    sessionSettings: { policy: 'resume', ttlMs },
     retentionMs: 0,
     consistency: 'QUORUM',
     skewMs: 0,
@@ -114,6 +114,41 @@ describe('a connected player whose session is older than its TTL', () => {
     expect(idle).toBeGreaterThan(1 / 30)
     expect(seated).toBeGreaterThan(1 / 10)
   })
+})
+
+describe('a player whose server fails during a match', () => {
+  it.each([
+    ['the opponent is on the new server', 'main', 0, 4],
+    ['the match is new to that server', 'main2', 0, 5],
+    ['the session is also older than its TTL', 'main2', TTL_MS, 6],
+  ])(
+    '[LOAD-24] costs few statements until they can move, if %s',
+    async (_title, opponentAt, ttlMs, count) => {
+      const { world, servers, advance, statements } = await startFleet(ttlMs)
+      const clientAt = (userId: string, serverName: string) => {
+        const origins = servers.filter(({ name }) => name === serverName).map(({ origin }) => origin)
+        return new PlayerClient<View>(world, userId, origins)
+      }
+      const join = async (client: PlayerClient<View>) => {
+        const id = await client.joinQueue('seated')
+        void client.listen(id, () => {})
+        return id
+      }
+      const joined = Promise.all([join(clientAt('ann', 'main2')), join(clientAt('bob', opponentAt))])
+      await advance(ttlMs + 10_000)
+      const [sessionId] = await joined
+
+      servers[1]?.lose()
+      statements.length = 0
+      const ids = new Set(['"ann"', sessionId])
+      void clientAt('ann', 'main').listen(sessionId, ({ match }) => void (match && ids.add(match.match_id)))
+      // This includes the write that records the player's new server.
+      await advance(1_500)
+
+      expect(ids.size).toBe(3)
+      expect(statements.filter((text) => [...ids].some((id) => text.includes(id)))).toHaveLength(count)
+    },
+  )
 })
 
 describe('a disconnected session', () => {

@@ -35,13 +35,6 @@ describe('a report that a region is unreachable', () => {
   })
 })
 
-it('the session of a player who resumes a match relocates with low priority', async () => {
-  const { connect, store, find } = await createFeeds({ isSilent: async () => true })
-  const relocate = jest.spyOn(store, 'relocate')
-  await connect({ unreachable: 'eu', playing: 'true' })
-  expect([(await find())?.region, relocate.mock.lastCall?.[2].priority]).toEqual(['us', 'low'])
-})
-
 it('[SITE-34] a failover uses the latest region ranking that the player has sent', async () => {
   const { connect, find, advance, unavailable } = await createFeeds({ chooseRegion: toNearest })
   const client = await connect({ nearest: ['eu', 'us'] })
@@ -70,6 +63,8 @@ it('[LIVE-4] a full server relocates all of its sessions, but not in one burst',
   let isEuUnavailable = false
   const sessions = new FollowedSessions({
     generation: 0,
+    peers: { isSurging: false },
+    storeLimit: { isOverloaded: false },
     store: {
       keepAlive: async (id) => ({ session: sessionOf(id) }),
       relocate: async (id) => ({

@@ -227,24 +227,45 @@ describe('reconnects and tabs', () => {
     expect(ann.messages).toContainEqual(expect.objectContaining({ type: 'ticket', status: 'matched' }))
   })
 
-  it('[LOAD-23] a player whose match cannot be resumed because of overload receives busy', async () => {
+  it('a returning player whose read was shed tries again almost at once', async () => {
     const { resumeMatch, faults, advance } = await connectedMatch()
     await advance(10_000)
-    const read = jest.spyOn(faults.store, 'read').mockImplementation(unavailable)
+    jest.spyOn(faults.store, 'read').mockRejectedValueOnce(new OverloadedError('shed'))
     const ann = resumeMatch('ann')
-    await advance(2_000)
-    expect(ann.messages).toEqual([])
+    await advance(250)
+    expect(ann.messages).toContainEqual(expect.objectContaining({ type: 'ticket', status: 'matched' }))
+  })
 
-    read.mockRejectedValue(new OverloadedError('shed'))
-    await advance(2_000)
-    expect(ann.latest()).toEqual({ type: 'busy' })
+  it("[LOAD-24] a returning player gets a move that the opponent's server has missed", async () => {
+    const { main, match, resumeMatch, faults, advance, context } = await connectedMatch()
+    await advance(10_000)
+    await match.move('bob', 1)
+    const { matchId, stateVersion } = await match.get()
+    faults.dropsEvents = true
+    const move = { userId: 'ann', moveJson: '1', stateVersion, updateId: 'missed' }
+    await main.appDeps.matches.move(matchId, move, context())
 
-    // If the store hangs for this server, another server may be faster.
-    jest.spyOn(faults.store, 'check').mockImplementation(unavailable)
+    const ann = resumeMatch('ann')
+    await advance(1_000)
+    expect(JSON.stringify(ann.messages)).toContain('move ann')
+  })
+
+  it('a write that has become unnecessary while it waited for a slot costs no read', async () => {
+    const { play, connect, advance, faults, memory, runtime } = await presenceCluster()
+    const userIds = Array.from({ length: 100 }, (_, index) => `player-${index}`)
+    await play(...userIds)
     await advance(2_000)
-    const { length } = ann.messages
-    await advance(4_000)
-    expect(ann.messages).toHaveLength(length)
+    jest.spyOn(faults.store, 'compareAndSet').mockImplementation(async (...args) => {
+      await runtime.sleep(1_000)
+      return memory.compareAndSet(...args)
+    })
+    const sockets = userIds.map((userId) => connect(userId))
+    await advance(900)
+
+    const read = jest.spyOn(faults.store, 'read')
+    for (const socket of sockets) socket.close()
+    await advance(1_000)
+    expect(read.mock.calls.filter(([table]) => table === 'matches')).toHaveLength(0)
   })
 
   it.each([

@@ -57,6 +57,10 @@ export class SessionResolver {
     this.#earlierReads.set(row.session, { row, lastSeenMs })
   }
 
+  knownKeepAliveMs(known: Session): number | undefined {
+    return this.#earlierReads.get(known)?.lastSeenMs
+  }
+
   /**
    * Returns the `sessions` row. Returns undefined if the session does not exist or does not belong to `owner`. A `known`
    * session replaces the read, because both are only stale copies that lead to the row in `user_sessions`.
