@@ -27,7 +27,7 @@ const LEAD_IN_MS = 8_000
 const AFTER_REGION_LOSS_SECONDS = 35
 /** Statements per second. The moves alone take 50. It is fixed, so that a build that needs less does not get a smaller store. */
 const STORE_CAPACITY = 107
-const MAX_FAILOVER_WAIT_SECONDS = 35
+const MAX_FAILOVER_WAIT_SECONDS = { killed: 15, frozen: 35 }
 const OVERCHARGE = 'most time taken from a chess clock'
 
 export function stalledPlay(seconds: number): Scenario {
@@ -91,7 +91,7 @@ export function regionLossInPlay(fault: 'killed' | 'frozen'): Scenario {
     return titled(`A region is ${fault} under load during timed matches`, [
       report("share of the store's capacity in use before", (100 * steady) / STORE_CAPACITY, '%'),
       atMost(`players who lost a turn, of ${sessions.length}`, experience.playersWithLostTurn, 0),
-      ...checkMoves(experience, MAX_FAILOVER_WAIT_SECONDS),
+      ...checkMoves(experience, MAX_FAILOVER_WAIT_SECONDS[fault]),
       atMost('matches that did not resume', stuck.length, 0),
       atMost('other players disconnected', othersDisconnected, 0),
       report(OVERCHARGE, experience.maxOverchargeMs / 1_000, ' s'),
