@@ -74,8 +74,10 @@ describe('the rate limit of one player', () => {
   it('[HTTP-45] covers a token in the first message', async () => {
     const { connect, advance } = await createFeeds({ identify })
     const clients = await Promise.all(Array.from({ length: 101 }, () => connect()))
-    for (const client of clients) client.say({ type: 'token', token: USER })
-    await advance(0)
+    for (const client of clients) {
+      client.say({ type: 'token', token: USER })
+      await advance(0)
+    }
     expect(clients.at(-1)?.closed).toMatchObject({ code: 4429 })
     expect(clients.at(-2)?.closed).toBeUndefined()
   })
