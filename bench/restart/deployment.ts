@@ -30,7 +30,7 @@ const QUOTA_CHECK_MS = 5
 
 export type Deployment = Awaited<ReturnType<typeof startDeployment>>
 
-/** Starts a scenario's servers. They all share one core, with Caddy if there is one. */
+/** Starts a scenario's servers. They all share one core, and Caddy can use any. */
 export async function startDeployment({ scenario, deserters, directory, cores }: Job) {
   const { setup, fault, players, cpuShare, acceptDelayMs } = scenario
   await using stack = new AsyncDisposableStack()
@@ -69,7 +69,7 @@ export async function startDeployment({ scenario, deserters, directory, cores }:
   for (const server of servers.slice(1)) await waitForRegions(server.url, regions)
 
   const pids = [caddy, ...servers.map(({ child }) => child)].flatMap((child) => child?.pid ?? [])
-  if (cores) for (const pid of pids) pin(pid, cores.server)
+  if (cores) for (const { child } of servers) pin(Number(child.pid), cores.server)
 
   async function restart(old: ServerProcess): Promise<number> {
     // During a graceful shutdown, only the server knows when its port closes.
