@@ -176,7 +176,7 @@ namespace Gamemesh
 
         internal string FeedPath =>
             $"/game/sessions/{Id}/live?after={_version}"
-            + $"&client=csharp&client_version={GamemeshClient.Version}"
+            + $"&client=csharp&client_version={GamemeshClient.Version}&queued=true"
             + (_generation == null ? "" : $"&generation={_generation}")
             + (IsInRunningMatch ? "&playing=true" : "");
         internal bool IsInRunningMatch => _tickets.IsInRunningMatch;
@@ -307,8 +307,10 @@ namespace Gamemesh
                 await Time.WaitAsync(pending, RetryBudget.RetryTimeoutMs, cancellationToken);
                 if (!_isOver)
                 {
+                    // A player who leaves has no reason to wait for a reconnect.
+                    var api = _api with { Connection = null };
                     var call = new Call("POST", "/game/exit", new ExitRequest(Id));
-                    var response = await _api.SendAsync(call, cancellationToken);
+                    var response = await api.SendAsync(call, cancellationToken);
                     EndWithStatus(new SessionSnapshot(response));
                 }
 

@@ -34,6 +34,14 @@ namespace Gamemesh.Internal
 
         /// <summary>Called each time one of those copies fails.</summary>
         public Action<GamemeshException>? OnFailure { get; set; }
+
+        /// <summary>
+        /// These copies do not affect the order of the servers, so that a call that has waited for
+        /// a reconnect begins with the new socket's server.
+        /// </summary>
+        public int CopiesBeforeReconnect { get; set; }
+
+        public bool IsWaitingForSocket { get; set; }
     }
 
     /// <summary>
@@ -50,6 +58,8 @@ namespace Gamemesh.Internal
         /// <summary>The session's socket. Null before a session has started.</summary>
         public Connection? Connection { get; set; }
 
+        public bool DelaysRequests => Connection?.DelaysRequests == true;
+
         public void ReportRecovery(Server server, int jitterMs)
         {
             server.MarkHealthy();
@@ -57,13 +67,28 @@ namespace Gamemesh.Internal
         }
 
         public Task<Json> SendAsync(Call call, CancellationToken cancellation) =>
-            Budget.RetryAsync(() => SendRoundAsync(call, cancellation), cancellation);
+            Budget.RetryAsync(
+                deadlineMs => SendRoundAsync(call, cancellation, deadlineMs),
+                cancellation);
 
         /// <summary>
-        /// Tries each server at most once, and returns the first result.
+        /// Tries each server at most once, and returns the first result. While the round would
+        /// compete with a reconnect, it waits, but not beyond <c>deadlineMs</c>.
         /// </summary>
-        public async Task<Json> SendRoundAsync(Call call, CancellationToken cancellation)
+        public async Task<Json> SendRoundAsync(
+            Call call,
+            CancellationToken cancellation,
+            double deadlineMs = 0)
         {
+            if (DelaysRequests && Time.NowMs < deadlineMs)
+            {
+                call.IsWaitingForSocket = true;
+                await Connection!.WaitForSocketAsync(deadlineMs - Time.NowMs, cancellation);
+                call.IsWaitingForSocket = false;
+                call.CopiesBeforeReconnect = call.SentTo.Count;
+                cancellation.ThrowIfCancellationRequested();
+            }
+
             var headers = new Dictionary<string, string>();
             if (call.IdempotencyKey != null)
             {

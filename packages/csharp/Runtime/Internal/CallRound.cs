@@ -14,7 +14,7 @@ namespace Gamemesh.Internal
     internal sealed class CallRound
     {
         /// <summary>
-        /// A slow server that responds to pings gets this long, because a second copy causes
+        /// A slow server that passes a probe gets this long, because a second copy causes
         /// contention.
         /// </summary>
         private const int SlowServerMs = 2_500;
@@ -58,9 +58,10 @@ namespace Gamemesh.Internal
 
             // If the budget cut a round short, the next round begins with the servers that were
             // left out.
+            var recipients = _call.SentTo.Skip(_call.CopiesBeforeReconnect);
             var next = _api.Order()
                 .Except(_tried)
-                .OrderBy(server => _call.SentTo.Count(recipient => recipient == server))
+                .OrderBy(server => recipients.Count(recipient => recipient == server))
                 .FirstOrDefault();
             if (next != null && trySpend())
             {
@@ -93,20 +94,14 @@ namespace Gamemesh.Internal
             }
         }
 
-        /// <summary>
-        /// Only the first copy may use the socket, so that a retry never depends on the path that
-        /// has just failed.
-        /// </summary>
         private Task<Json>? TrySendOnSocket(Server server) =>
-            _call.Move != null && _call.SentTo.Count == 1
-                ? _api.Connection?.TrySendMove(server, _call.Move, _done)
-                : null;
+            _call.Move == null ? null : _api.Connection?.TrySendMove(server, _call.Move, _done);
 
         private Task<Json> FetchAsync(Server server)
         {
             var url = server.Url + _call.Path;
             var request = new TransportRequest(_call.Method, url, _headers, _call.Body);
-            return _api.Servers.Platform.FetchAsync(request, Platform.AttemptTimeoutMs, _done);
+            return _api.Servers.Platform.FetchAsync(request, _done);
         }
 
         private void HandleFailure(Server server, GamemeshException error)
@@ -147,7 +142,8 @@ namespace Gamemesh.Internal
                 return;
             }
 
-            var isUp = await _api.Servers.RespondsToPingAsync(server, _done);
+            var probe = _api.Servers.ProbeAsync(server);
+            var isUp = await Time.WaitAsync(probe, server.SilenceMs, _done) && await probe;
             if (isUp)
             {
                 await Time.SleepAsync(SlowServerMs, _done);
@@ -161,6 +157,9 @@ namespace Gamemesh.Internal
         }
 
         private bool MayHedge(Server server) =>
-            _inFlight.Contains(server) && !_done.IsCancellationRequested && !_api.Budget.IsBusy;
+            _inFlight.Contains(server)
+            && !_done.IsCancellationRequested
+            && !_api.Budget.IsBusy
+            && _api.Order().Count > 1;
     }
 }

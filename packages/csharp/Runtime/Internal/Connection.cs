@@ -47,6 +47,7 @@ namespace Gamemesh.Internal
         private readonly RetryBudget _budget;
         private readonly Dialer _dialer;
         private readonly Alarm _ticker = new();
+        private readonly Signal _requestsReleased = new();
 
         /// <summary>Jitter keeps a server's players from all switching at once.</summary>
         private readonly int _maxUnsavedTicks = 4 + (int)(Time.Random() * 3);
@@ -63,6 +64,7 @@ namespace Gamemesh.Internal
 
         private int _unsavedTicks;
         private bool _wasTokenRejected;
+        private bool _hasDropped;
 
         public Connection(GameSession session, Scores scores, Api api)
         {
@@ -81,12 +83,28 @@ namespace Gamemesh.Internal
         public bool IsStalled => _state == State.Stalled;
 
         public bool HasSocket => _link != null;
+        public bool IsInRunningMatch => _session.IsInRunningMatch;
+
+        /// <summary>
+        /// True while a request would only compete with the reconnect. Requests go ahead if a
+        /// server is up but rejects sockets.
+        /// </summary>
+        public bool DelaysRequests => _state == State.Offline && _hasDropped && _dialer.IsWaiting;
 
         /// <summary>The server of the current socket.</summary>
         public Server? Server => _link?.Server;
 
         private Server? RegionServer =>
             _servers.Ranked().Find(server => server.Region == _session.Region);
+
+        /// <summary>Returns early on cancellation instead of throwing.</summary>
+        public async Task WaitForSocketAsync(double limitMs, CancellationToken cancellation)
+        {
+            await _requestsReleased.WaitAsync(cancellation, limitMs);
+
+            // The request must not continue in the middle of a state change.
+            await Task.Yield();
+        }
 
         public void Send(string message) => _link?.Send(message);
 
@@ -98,7 +116,7 @@ namespace Gamemesh.Internal
             MoveMessage move,
             CancellationToken cancellation) =>
             _state == State.Live && _link!.Server == server
-                ? _link.Moves.SendAsync(move, cancellation)
+                ? _link.Moves.TrySend(move, cancellation)
                 : null;
 
         public void ReceiveMoveResponse(MoveResponse response) => _link?.Moves.Receive(response);
@@ -214,6 +232,7 @@ namespace Gamemesh.Internal
 
             if (!isAttempt)
             {
+                _hasDropped = true;
                 Dispatch(Trigger.Lost);
             }
 
@@ -222,10 +241,7 @@ namespace Gamemesh.Internal
                 return;
             }
 
-            if (_state == State.Offline && _session.IsInRunningMatch)
-            {
-                _dialer.WatchForRestart(link.Server);
-            }
+            ReleaseRequests();
 
             var pauseMs = code == CloseCodes.RateLimited ? RateLimitPauseMs : 0;
             if (link.IsStable && _dialer.Attempts.Count == 0)
@@ -235,6 +251,14 @@ namespace Gamemesh.Internal
             else
             {
                 _dialer.Retry(pauseMs);
+            }
+        }
+
+        private void ReleaseRequests()
+        {
+            if (!DelaysRequests)
+            {
+                _requestsReleased.Notify();
             }
         }
 
@@ -295,6 +319,7 @@ namespace Gamemesh.Internal
                 previous?.Close();
             }
 
+            ReleaseRequests();
             OnStateEntered();
             if (_state == State.Closed || _link == previous)
             {
@@ -339,10 +364,11 @@ namespace Gamemesh.Internal
             _ticker.Set(TickMs, Tick);
             if (_link == null)
             {
+                ReleaseRequests();
                 return;
             }
 
-            _link.Tick(_session.AwaitsMatchUpdates);
+            _link.Tick(_session.AwaitsMatchUpdates, _budget.IsBusy);
             if (_scores.IsInFlight)
             {
                 _unsavedTicks++;

@@ -5,13 +5,28 @@ using System.Linq;
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// Searches for a server by trying the candidates in turn. Attempts can overlap.
+    /// The policy for reconnecting. The dialer tries the candidates in turn, with at most one
+    /// attempt per server. An attempt keeps its place while its server shows signs of life.
     /// </summary>
     internal sealed class Dialer
     {
         private const int NextServerAfterMs = 1_500;
         private const int FirstTrialPauseMs = 8_000;
         private const int MaxTrialPauseMs = 30_000;
+
+        /// <summary>
+        /// In a running match, the backoff stays short for about five minutes, because the match
+        /// clock resumes soon after a restart.
+        /// </summary>
+        private const int MaxUrgentBackoffMs = 1_200;
+
+        private const int MaxUrgentFailures = 330;
+
+        /// <summary>
+        /// For this long after a failed socket, its server must pass a probe before it gets
+        /// another. The rule expires in case a proxy blocks only the probes.
+        /// </summary>
+        private const int ProbeFirstMs = 90_000;
 
         private readonly Connection _connection;
         private readonly Servers _servers;
@@ -20,9 +35,11 @@ namespace Gamemesh.Internal
         /// <summary>The servers that have had their turn in this round.</summary>
         private readonly HashSet<Server> _tried = new();
 
+        /// <summary>The servers whose attempt is waiting for a probe.</summary>
+        private readonly HashSet<Server> _probing = new();
+
         private readonly Alarm _next = new();
         private int _trialRounds;
-        private RestartWatch? _restartWatch;
 
         /// <summary>The number of failures since the search began.</summary>
         private int _failures;
@@ -37,6 +54,24 @@ namespace Gamemesh.Internal
         /// <summary>The links that have not yet succeeded or failed, oldest first.</summary>
         public List<Link> Attempts { get; } = new();
 
+        /// <summary>
+        /// True if an attempt is waiting to be admitted or all servers are down, so that a request
+        /// would only add load.
+        /// </summary>
+        public bool IsWaiting =>
+            Attempts.Any(link => link.IsQueued)
+            || _connection.Candidates().All(server => server.IsDown);
+
+        /// <summary>
+        /// Another attempt would repeat the reads of a queued one. After a while, though, another
+        /// server may be faster.
+        /// </summary>
+        private bool HasFreshQueuedAttempt => Attempts.Any(
+            link => link.IsQueued && Time.NowMs - link.StartedAtMs < Link.AdmissionTimeoutMs);
+
+        private bool IsUrgent =>
+            _connection.IsInRunningMatch && !_connection.IsStalled && _failures < MaxUrgentFailures;
+
         /// <summary>Begins a new search, with the best candidate and without backoff.</summary>
         public void Search(double delayMs = 0)
         {
@@ -48,18 +83,11 @@ namespace Gamemesh.Internal
 
         public void Retry(double extraDelayMs)
         {
-            _next.Set(Time.BackoffMs(_failures) + extraDelayMs, TryNext);
+            var backoffMs = IsUrgent
+                ? Time.BackoffMs(_failures, maxMs: MaxUrgentBackoffMs)
+                : Time.BackoffMs(_failures);
+            _next.Set(backoffMs + extraDelayMs, TryNext);
             _failures++;
-        }
-
-        /// <summary>
-        /// If the server is down, connects to it as soon as it is back. The watch ends with the
-        /// search.
-        /// </summary>
-        public void WatchForRestart(Server server)
-        {
-            _restartWatch ??= new RestartWatch(_servers, TryRestarted);
-            _restartWatch.Add(server);
         }
 
         /// <summary>
@@ -79,8 +107,7 @@ namespace Gamemesh.Internal
         public void Stop()
         {
             _next.Clear();
-            _restartWatch?.Stop();
-            _restartWatch = null;
+            _probing.Clear();
             foreach (var link in Attempts)
             {
                 link.Close();
@@ -91,7 +118,7 @@ namespace Gamemesh.Internal
 
         private void TryNext()
         {
-            var connecting = Attempts.Select(link => link.Server);
+            var connecting = Attempts.Select(link => link.Server).Concat(_probing);
             var servers = _connection.Candidates().Except(connecting).ToList();
             if (servers.All(_tried.Contains))
             {
@@ -110,42 +137,72 @@ namespace Gamemesh.Internal
                 return;
             }
 
-            // While an attempt waits for the store, another attempt would only repeat its reads.
-            if (Attempts.Any(link => link.IsQueued) || !_budget.TrySpend())
+            var needsProbe = Time.NowMs - server.SocketFailedAtMs < ProbeFirstMs;
+            var isFree = needsProbe && IsUrgent;
+            if (HasFreshQueuedAttempt || !(isFree || _budget.TrySpend()))
             {
                 _next.Set(Time.BackoffMs(0, NextServerAfterMs), TryNext);
                 return;
             }
 
-            Open(server);
+            _tried.Add(server);
+            _next.Set(NextServerAfterMs + 2 * server.LatencyMs, TryNext);
+            if (needsProbe)
+            {
+                OpenAfterProbe(server, isFree);
+            }
+            else
+            {
+                ProbeIfSlow(Open(server));
+            }
         }
 
-        /// <summary>
-        /// This attempt is free, because the budget was spent on attempts that reached no server.
-        /// </summary>
-        private void TryRestarted(Server server)
+        private async void OpenAfterProbe(Server server, bool isProbeFree)
         {
-            if (Attempts.Any(link => link.IsQueued))
+            // Only a server that comes back gets a free socket. One that is up but rejects sockets
+            // would get them without limit.
+            var mustPay = isProbeFree && !server.IsDown;
+            _probing.Add(server);
+            var isUp = await _servers.ProbeAsync(server);
+            if (!_probing.Remove(server))
             {
                 return;
             }
 
-            // An attempt that began while the server was down can hang until it times out.
-            var stale = Attempts.Find(link => link.Server == server);
-            if (stale != null)
+            if (isUp && !HasFreshQueuedAttempt && (!mustPay || _budget.TrySpend()))
             {
-                stale.Close();
-                Attempts.Remove(stale);
+                Open(server).KeepWaiting();
             }
-
-            Open(server);
+            else
+            {
+                Retry(0);
+            }
         }
 
-        private void Open(Server server)
+        /// <summary>
+        /// A pending handshake reveals nothing, so a probe decides whether to wait or to try
+        /// another server.
+        /// </summary>
+        private async void ProbeIfSlow(Link link)
         {
-            _next.Set(NextServerAfterMs + 2 * server.LatencyMs, TryNext);
-            _tried.Add(server);
-            Attempts.Add(_connection.Open(server));
+            if (_connection.Candidates().Count() == 1 && !_connection.IsStalled)
+            {
+                return;
+            }
+
+            await Time.SleepAsync(Servers.CheckAfterMs + 2 * link.Server.LatencyMs);
+            var isSlow = Attempts.Contains(link) && !link.IsServerUp;
+            if (isSlow && await _servers.ProbeAsync(link.Server))
+            {
+                link.KeepWaiting();
+            }
+        }
+
+        private Link Open(Server server)
+        {
+            var link = _connection.Open(server);
+            Attempts.Add(link);
+            return link;
         }
 
         /// <summary>
@@ -154,7 +211,7 @@ namespace Gamemesh.Internal
         /// </summary>
         private void PauseTrials()
         {
-            if (Attempts.Count > 0)
+            if (Attempts.Count + _probing.Count > 0)
             {
                 return;
             }

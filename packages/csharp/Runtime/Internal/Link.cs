@@ -31,8 +31,13 @@ namespace Gamemesh.Internal
         /// </summary>
         private const int PongGraceMs = 250;
 
+        /// <summary>How much longer an attempt may take after each sign of life.</summary>
+        public const int AdmissionTimeoutMs = 6_000;
+
+        /// <summary>Signs of life extend an attempt only for this long after its start.</summary>
+        private const int MaxQueuedMs = 60_000;
+
         private const int SilentSocketMs = 3_000;
-        private const int AdmissionTimeoutMs = 6_000;
         private const int MinRenewalIntervalMs = 5_000;
         private const int CloseTimeoutMs = 1_000;
 
@@ -54,7 +59,6 @@ namespace Gamemesh.Internal
         private Task _lastWrite = Task.CompletedTask;
         private bool _hasToken;
         private bool _isConfirmed;
-        private bool _isServerUp;
         private int _idleTicks;
         private string _sentNearest;
         private double _renewTokenAtMs = Time.Forever;
@@ -66,7 +70,7 @@ namespace Gamemesh.Internal
             Server = server;
             Moves = new SocketMoves(Send);
             _sentNearest = Nearest;
-            _timeout.Set(Servers.CheckAfterMs + 2 * server.LatencyMs, CheckServer);
+            TimeOutAfter(Platform.AttemptTimeoutMs + 2 * server.LatencyMs);
 
             var url = "ws" + server.Url.Substring("http".Length) + path;
             if (_sentNearest != "")
@@ -79,6 +83,7 @@ namespace Gamemesh.Internal
 
         public Server Server { get; }
         public SocketMoves Moves { get; }
+        public double StartedAtMs { get; } = Time.NowMs;
 
         /// <summary>The messages that wait until this link becomes the current socket.</summary>
         public Queue<ServerMessage> Inbox { get; } = new();
@@ -90,13 +95,36 @@ namespace Gamemesh.Internal
         public bool IsStable { get; private set; }
 
         /// <summary>
-        /// True while a server that is up has not admitted this link, because it is waiting for the
-        /// store.
+        /// True once the server has shown a sign of life during the connection attempt.
         /// </summary>
-        public bool IsQueued => _isServerUp && Inbox.Count == 0;
+        public bool IsServerUp { get; private set; }
+
+        /// <summary>
+        /// True while a server that is up has not admitted this link, because it is busy or waiting
+        /// for the store.
+        /// </summary>
+        public bool IsQueued => IsServerUp && Inbox.Count == 0;
 
         private string Nearest =>
             string.Join(",", _servers.Measured.Select(server => server.Region));
+
+        /// <summary>
+        /// Extends the connection attempt after a sign of life, because a new attempt would go to
+        /// the end of the server's queue.
+        /// </summary>
+        public void KeepWaiting()
+        {
+            if (_owner == null || _isConfirmed)
+            {
+                return;
+            }
+
+            IsServerUp = true;
+            if (Time.NowMs - StartedAtMs < MaxQueuedMs)
+            {
+                TimeOutAfter(AdmissionTimeoutMs);
+            }
+        }
 
         public void Send(IJsonWritable message) => Send(JsonWriter.Serialize(message));
 
@@ -116,10 +144,11 @@ namespace Gamemesh.Internal
             _idleTicks = 0;
             _unacknowledgedTicks = null;
             _isConfirmed = true;
+            Server.MarkUp();
         }
 
         /// <summary>Call this twice per second while the link is the current socket.</summary>
-        public void Tick(bool awaitsMatchUpdates)
+        public void Tick(bool awaitsMatchUpdates, bool isServerBusy)
         {
             IsStable = true;
             _idleTicks++;
@@ -129,7 +158,9 @@ namespace Gamemesh.Internal
             var isPingDue = _idleTicks >= maxIdleTicks
                 || _unacknowledgedTicks >= UnacknowledgedPingAfterTicks
                 || Nearest != _sentNearest;
-            if (isPingDue && !_timeout.IsSet)
+
+            // Pings would only add to a busy server's load.
+            if (isPingDue && !isServerBusy && !_timeout.IsSet)
             {
                 Ping();
             }
@@ -181,6 +212,8 @@ namespace Gamemesh.Internal
                 return null;
             }
 
+            Server.MarkUp();
+            KeepWaiting();
             Authenticate();
             while (true)
             {
@@ -191,7 +224,11 @@ namespace Gamemesh.Internal
                 }
 
                 var message = ServerMessage.Parse(text);
-                if (message != null)
+                if (message is QueuedMessage)
+                {
+                    KeepWaiting();
+                }
+                else if (message != null)
                 {
                     _owner?.HandleMessage(this, message);
                 }
@@ -249,26 +286,7 @@ namespace Gamemesh.Internal
             _owner?.HandlePingOverdue(sentAtMs);
         }
 
-        private void TimeOutAfter(int ms) => _timeout.Set(ms, () => Fail(CloseCodes.TimedOut));
-
-        /// <summary>
-        /// Gives a slow attempt more time if its server is up, because the store may be about to
-        /// respond.
-        /// </summary>
-        private async void CheckServer()
-        {
-            TimeOutAfter(Platform.AttemptTimeoutMs - Servers.CheckAfterMs);
-            if (Inbox.Count > 0)
-            {
-                return;
-            }
-
-            _isServerUp = await _servers.RespondsToPingAsync(Server);
-            if (_isServerUp && _owner != null && !_isConfirmed)
-            {
-                TimeOutAfter(AdmissionTimeoutMs);
-            }
-        }
+        private void TimeOutAfter(double ms) => _timeout.Set(ms, () => Fail(CloseCodes.TimedOut));
 
         private void Fail(int code)
         {
@@ -276,6 +294,13 @@ namespace Gamemesh.Internal
             if (owner == null)
             {
                 return;
+            }
+
+            var hasFailedToConnect =
+                code == CloseCodes.Abnormal || (code == CloseCodes.TimedOut && !IsServerUp);
+            if (hasFailedToConnect && !_isConfirmed)
+            {
+                Server.SocketFailedAtMs = Time.NowMs;
             }
 
             Close();

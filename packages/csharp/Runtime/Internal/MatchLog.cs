@@ -140,7 +140,7 @@ namespace Gamemesh.Internal
             while (after < through && !_isEmpty)
             {
                 var page = await _api.Budget.RetryAsync(
-                    () => FetchPageAsync(after, cancellation),
+                    deadlineMs => FetchPageAsync(after, deadlineMs, cancellation),
                     cancellation);
                 entries.AddRange(page.Entries.Where(entry => entry.StateVersion <= through));
                 after = page.Through;
@@ -206,7 +206,8 @@ namespace Gamemesh.Internal
         {
             try
             {
-                Apply(await FetchPageAsync(_cursor, _stopped));
+                var deadlineMs = Time.NowMs + RetryBudget.RetryTimeoutMs;
+                Apply(await FetchPageAsync(_cursor, deadlineMs, _stopped));
                 return true;
             }
             catch (GamemeshException error) when (!error.IsTemporary)
@@ -222,10 +223,14 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>Call this method only if the match has a later state version.</summary>
-        private async Task<LogRange> FetchPageAsync(long after, CancellationToken cancellation)
+        private async Task<LogRange> FetchPageAsync(
+            long after,
+            double deadlineMs,
+            CancellationToken cancellation)
         {
             var call = new Call("GET", $"{_path}&after={after}");
-            var page = LogRange.FromPage(await _api.SendRoundAsync(call, cancellation), after);
+            var response = await _api.SendRoundAsync(call, cancellation, deadlineMs);
+            var page = LogRange.FromPage(response, after);
             if (page.Through <= after)
             {
                 throw new GamemeshException("unreachable", "The server's log is out of date.");

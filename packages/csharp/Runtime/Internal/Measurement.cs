@@ -17,7 +17,7 @@ namespace Gamemesh.Internal
         /// </summary>
         private readonly Dictionary<string, string?> _listed = new();
 
-        private readonly HashSet<Server> _probed = new();
+        private readonly HashSet<Server> _measured = new();
         private readonly TaskCompletionSource<bool> _done = new();
         private int _inFlight;
         private double? _firstListAtMs;
@@ -31,22 +31,22 @@ namespace Gamemesh.Internal
 
         public Task<bool> RunAsync()
         {
-            ProbeNewServers();
+            MeasureNewServers();
             return _done.Task;
         }
 
-        private void ProbeNewServers()
+        private void MeasureNewServers()
         {
             foreach (var server in _servers.All)
             {
-                if (_probed.Add(server))
+                if (_measured.Add(server))
                 {
-                    Probe(server);
+                    Measure(server);
                 }
             }
         }
 
-        private async void Probe(Server server)
+        private async void Measure(Server server)
         {
             _inFlight++;
             try
@@ -54,7 +54,7 @@ namespace Gamemesh.Internal
                 var response = await _servers.Platform.GetAsync(server.RegionsUrl);
                 HandleList(server, new RegionList(response));
 
-                if (server.Region != null || _probed.Count > 1)
+                if (server.Region != null || _measured.Count > 1)
                 {
                     server.LatencyMs = await _servers.RoundTripMsAsync(server);
                     server.ConfirmedAtMs = Server.Never;
@@ -84,7 +84,7 @@ namespace Gamemesh.Internal
             }
 
             _servers.Learn(server, list, _listed);
-            ProbeNewServers();
+            MeasureNewServers();
             _firstListAtMs ??= Time.NowMs;
 
             // The previous latencies are good enough, unless a server is new or may have recovered.

@@ -38,7 +38,10 @@ namespace Gamemesh.Internal
             _api.Recovered += Resend;
             try
             {
-                var retries = _api.Budget.RetryAsync(() => SendRoundAsync(_api), _done, timeoutMs);
+                var retries = _api.Budget.RetryAsync(
+                    deadlineMs => SendRoundAsync(_api, deadlineMs),
+                    _done,
+                    timeoutMs);
                 var first = await Task.WhenAny(retries, _finalResend.Task.Unwrap());
                 return await first;
             }
@@ -65,6 +68,12 @@ namespace Gamemesh.Internal
 
         private async void Resend(Server server, int jitterMs)
         {
+            // The copy that has waited for the reconnect is about to be sent.
+            if (_call.IsWaitingForSocket)
+            {
+                return;
+            }
+
             await Time.SleepAsync(Time.Random() * jitterMs, _done);
 
             var resend = SendRoundAsync(_api with { Order = () => new List<Server> { server } });
@@ -78,12 +87,12 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>Makes the retries and the resends honor each other's Retry-After.</summary>
-        private async Task<Json> SendRoundAsync(Api api)
+        private async Task<Json> SendRoundAsync(Api api, double deadlineMs = 0)
         {
             var waitMs = Math.Min(_notBeforeMs - Time.NowMs, RetryBudget.RetryTimeoutMs);
             await Time.SleepAsync(waitMs, _done);
             _done.ThrowIfCancellationRequested();
-            return await api.SendRoundAsync(_call, _done);
+            return await api.SendRoundAsync(_call, _done, deadlineMs);
         }
 
         private void RecordFailure(GamemeshException error)

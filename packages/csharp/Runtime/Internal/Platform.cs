@@ -54,16 +54,13 @@ namespace Gamemesh.Internal
         /// Sends one request. Every failure is a <see cref="GamemeshException"/>, even a
         /// cancellation.
         /// </summary>
-        public async Task<Json> FetchAsync(
-            TransportRequest request,
-            double timeoutMs,
-            CancellationToken cancellation)
+        public async Task<Json> FetchAsync(TransportRequest request, CancellationToken cancellation)
         {
             // Callers count the requests in flight, so even a failure must be asynchronous.
             await Task.Yield();
 
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            deadline.CancelAfter((int)timeoutMs);
+            deadline.CancelAfter(AttemptTimeoutMs);
             TransportResponse response;
             Json body;
             try
@@ -88,13 +85,10 @@ namespace Gamemesh.Internal
             throw new GamemeshException(request.Url, response, new Problem(body));
         }
 
-        public Task<Json> GetAsync(
-            string url,
-            double timeoutMs = AttemptTimeoutMs,
-            CancellationToken cancellation = default)
+        public Task<Json> GetAsync(string url)
         {
             var request = new TransportRequest("GET", url, new Dictionary<string, string>(), null);
-            return FetchAsync(request, timeoutMs, cancellation);
+            return FetchAsync(request, CancellationToken.None);
         }
 
         private static SynchronizationContext CaptureContext()

@@ -56,21 +56,23 @@ namespace Gamemesh.Internal
 
         /// <summary>
         /// Retries transient failures. Each retry waits for its backoff, for Retry-After and for a
-        /// token.
+        /// token. <c>work</c> receives the time at which the retries end.
         /// </summary>
         public async Task<T> RetryAsync<T>(
-            Func<Task<T>> work,
+            Func<double, Task<T>> work,
             CancellationToken cancellation,
             Func<int>? timeoutMs = null)
         {
             var startMs = Time.NowMs;
+            double DeadlineMs() => startMs + (timeoutMs?.Invoke() ?? RetryTimeoutMs);
+
             var attempt = 0;
             while (true)
             {
                 cancellation.ThrowIfCancellationRequested();
                 try
                 {
-                    return await work().OrCanceled(cancellation);
+                    return await work(DeadlineMs()).OrCanceled(cancellation);
                 }
                 catch (GamemeshException error) when (error.IsTemporary)
                 {
@@ -78,8 +80,7 @@ namespace Gamemesh.Internal
                     var earliestMs = Time.NowMs + error.RetryAfter.TotalMilliseconds * jitter;
                     do
                     {
-                        var deadlineMs = startMs + (timeoutMs?.Invoke() ?? RetryTimeoutMs);
-                        if (Math.Max(Time.NowMs, earliestMs) > deadlineMs)
+                        if (Math.Max(Time.NowMs, earliestMs) > DeadlineMs())
                         {
                             throw;
                         }

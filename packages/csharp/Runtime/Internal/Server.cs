@@ -1,4 +1,5 @@
 #nullable enable
+using System.Threading.Tasks;
 
 namespace Gamemesh.Internal
 {
@@ -14,7 +15,7 @@ namespace Gamemesh.Internal
         public string Url { get; }
 
         /// <summary>
-        /// A request to this URL does not use the store, so it also serves as a ping.
+        /// A request to this URL does not use the store, so it also serves as a probe.
         /// </summary>
         public string RegionsUrl => Url + "/game/regions";
 
@@ -32,11 +33,26 @@ namespace Gamemesh.Internal
         public bool HasFailed => FailedAtMs > Never;
         public bool HasFailedRecently => Time.NowMs - FailedAtMs < Servers.MemoryMs;
 
+        /// <summary>When an attempt failed, unless the server has responded since.</summary>
+        public double SocketFailedAtMs { get; set; } = Never;
+
+        /// <summary>True if a probe has failed, and the server has not responded since.</summary>
+        public bool IsDown { get; set; }
+
+        /// <summary>The probe that is in flight.</summary>
+        public Task<bool>? Probe { get; set; }
+
         /// <summary>How long a healthy server can take to respond to a ping.</summary>
         public double SilenceMs => 1_000 + 2 * LatencyMs;
 
         public void MarkFailed() => FailedAtMs = Time.NowMs;
 
         public void MarkHealthy() => FailedAtMs = Never;
+
+        public void MarkUp()
+        {
+            IsDown = false;
+            SocketFailedAtMs = Never;
+        }
     }
 }

@@ -2,7 +2,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using System.Threading;
 using System.Threading.Tasks;
 
 namespace Gamemesh.Internal
@@ -23,7 +22,7 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>
-        /// After this long without a response, a ping finds out whether a server is slow or down.
+        /// After this long without a response, a probe finds out whether a server is slow or down.
         /// </summary>
         public const int CheckAfterMs = 500;
 
@@ -127,22 +126,11 @@ namespace Gamemesh.Internal
                 .ToList();
         }
 
-        public async Task<bool> RespondsToPingAsync(
-            Server server,
-            CancellationToken cancellation = default,
-            double? timeoutMs = null)
-        {
-            try
-            {
-                var limitMs = timeoutMs ?? server.SilenceMs;
-                await Platform.GetAsync(server.RegionsUrl, limitMs, cancellation);
-                return true;
-            }
-            catch (GamemeshException)
-            {
-                return false;
-            }
-        }
+        /// <summary>
+        /// Returns whether the server responds. All callers share one request, and none can cancel
+        /// it, because a busy server would still have to accept its connection.
+        /// </summary>
+        public Task<bool> ProbeAsync(Server server) => server.Probe ??= SendProbeAsync(server);
 
         /// <summary>
         /// Measures the latencies again if they are outdated. Concurrent calls share one
@@ -246,6 +234,22 @@ namespace Gamemesh.Internal
             var startMs = Time.NowMs;
             await Platform.GetAsync(server.RegionsUrl);
             return Math.Max(0.1, Math.Round(Time.NowMs - startMs, 1));
+        }
+
+        private async Task<bool> SendProbeAsync(Server server)
+        {
+            try
+            {
+                await Platform.GetAsync(server.RegionsUrl);
+                server.MarkUp();
+            }
+            catch (GamemeshException)
+            {
+                server.IsDown = true;
+            }
+
+            server.Probe = null;
+            return !server.IsDown;
         }
 
         private async Task ConfirmLatencyAsync(Server server)

@@ -9,8 +9,8 @@ namespace Gamemesh.Internal
     {
         private TaskCompletionSource<bool> _next = new();
 
-        public Task WaitAsync(CancellationToken cancellation) =>
-            Time.SettleAsync(_next.Task, cancellation);
+        public Task WaitAsync(CancellationToken cancellation, double limitMs = Time.Forever) =>
+            Time.WaitAsync(_next.Task, limitMs, cancellation);
 
         public void Notify()
         {

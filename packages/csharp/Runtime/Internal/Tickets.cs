@@ -588,7 +588,8 @@ namespace Gamemesh.Internal
 
         private async void Poll()
         {
-            if (_api.Budget.TrySpendOnPoll())
+            // A new socket delivers the ticket by itself.
+            if (!_api.DelaysRequests && _api.Budget.TrySpendOnPoll())
             {
                 await Time.SettleAsync(FetchAsync());
             }

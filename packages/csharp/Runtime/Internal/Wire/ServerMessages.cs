@@ -48,6 +48,7 @@ namespace Gamemesh.Internal
                     json["write"].Exists ? new ScoreReceipt(json) : null,
                     json["code"].AsString() ?? "",
                     json["detail"].AsString() ?? ""),
+                "queued" => new QueuedMessage(),
                 "busy" => new BusyMessage(),
                 _ => new OtherMessage(),
             };
@@ -109,6 +110,9 @@ namespace Gamemesh.Internal
     /// <summary>The server rejected a message. Only a score has a receipt.</summary>
     internal sealed record ErrorMessage(ScoreReceipt? Receipt, string Code, string Detail)
         : ServerMessage;
+
+    /// <summary>The socket is waiting for a busy server to admit it.</summary>
+    internal sealed record QueuedMessage : ServerMessage;
 
     /// <summary>The server has a score, and is waiting for a slow store.</summary>
     internal sealed record BusyMessage : ServerMessage;
