@@ -95,12 +95,16 @@ function disconnectBeforeMoveResponse(network: FaultyProxy): void {
   })
 }
 
-/** Expects that a move went on the socket first, and then only over HTTP. Describes the first retry. */
-function expectHttpRetry({ moves: [first, ...retries] }: FaultyProxy) {
+/** Expects that a move went on the socket first, and then only over HTTP or once per new socket. Describes the first retry. */
+function expectRetry(network: FaultyProxy) {
+  const [first, ...retries] = network.moves
   const [retry] = retries
   if (!first || !retry) throw new Error('The move was not retried.')
   expect(first.transport).toBe('socket')
-  for (const copy of retries) expect(copy).toMatchObject({ transport: 'http', updateId: first.updateId })
+  for (const copy of retries) expect(copy.updateId).toBe(first.updateId)
+
+  const socketRetries = retries.filter(({ transport }) => transport === 'socket')
+  expect(socketRetries.length).toBeLessThanOrEqual(network.sockets(first.atMs).length)
   return { retry, delayMs: retry.atMs - first.atMs, isSameServer: retry.server === first.server }
 }
 
@@ -236,7 +240,7 @@ scenario('[CLIENT-667] Rate-limited move: is retried over HTTP after `retry_afte
 
   await player.call('move', { move: 'mine' })
 
-  const { delayMs } = expectHttpRetry(network)
+  const { delayMs } = expectRetry(network)
   expect(delayMs).toBeGreaterThan(1_000 - TIMER_SLACK_MS)
   await expectOneMove(player.userId, opponent)
 })
@@ -249,7 +253,7 @@ scenario(
 
     await player.call('move', { move: 'mine' })
 
-    expectHttpRetry(network)
+    expectRetry(network)
     await expectOneMove(player.userId, opponent)
   },
 )
@@ -264,14 +268,14 @@ scenario(
 
       await player.call('move', { move: 'mine' })
 
-      const { retry, isSameServer } = expectHttpRetry(network)
+      const { retry, isSameServer } = expectRetry(network)
       expect(isSameServer).toBe(false)
       await expectOneMove(player.userId, opponent)
       return retry.atMs - sentAtMs
     }),
 )
 
-scenario('[CLIENT-667] Silent socket: a move goes over HTTP before its attempt times out', (context) =>
+scenario('[CLIENT-667] Silent socket: a move is resent before its attempt times out', (context) =>
   expectEarlyRetry(context, async (attempt) => {
     const { network, player, opponent } = await startMatch(attempt, 'secret-duel')
     network.silence()
@@ -279,8 +283,9 @@ scenario('[CLIENT-667] Silent socket: a move goes over HTTP before its attempt t
 
     await player.call('move', { move: 'mine' })
 
+    // The silent socket delivers nothing, so this copy came over HTTP or on a new socket.
     const [retry] = network.moves
-    expect(retry?.transport).toBe('http')
+    expect(retry).toBeDefined()
     await expectOneMove(player.userId, opponent)
     return Number(retry?.atMs) - sentAtMs
   }),
@@ -292,7 +297,7 @@ scenario(
     const { network, player } = await startMatch(context, 'secret-duel')
     disconnectBeforeMoveResponse(network)
     await expectFailure(player.call('move', { move: 'illegal' }), 'illegal_move')
-    expectHttpRetry(network)
+    expectRetry(network)
 
     network.moves.length = 0
     await expectFailure(player.call('move', { move: 'throw' }), 'rules_failed')

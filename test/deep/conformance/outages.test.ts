@@ -85,19 +85,19 @@ scenario(
     await sleep(STALL_MS)
     const sockets = network.sockets(stalledAtMs).length
     const requests = network.requests(stalledAtMs)
-    const pings = requests.filter(({ path }) => path === '/game/regions').length
-    const storeRequests = requests.length - pings
+    const probes = requests.filter(({ path }) => path === '/game/regions').length
+    const storeRequests = requests.length - probes
     const budget = retryBudget(performance.now() - stalledAtMs)
     expect(await cluster.get(`players/${player.userId}`)).toMatchObject({ score: 1 })
     await together(resume)
 
     // The first attempt of the update is free.
     expect(sockets + storeRequests).toBeLessThanOrEqual(budget + 1)
-    expect(pings).toBeLessThanOrEqual(sockets + storeRequests)
+    expect(probes).toBeLessThanOrEqual(sockets + storeRequests)
     expect((await writes)[0]).toBe(true)
     expect(await cluster.get(`players/${player.userId}`)).toMatchObject({ score: 2 })
     expect(await cluster.get(`matches/${match.id}`)).toMatchObject({ state: ['once'] })
-    return `${sockets} sockets, ${storeRequests} requests, ${pings} pings`
+    return `${sockets} sockets, ${storeRequests} requests, ${probes} probes`
   },
 )
 

@@ -1,16 +1,22 @@
 // A match with rules during and after an outage of its only server.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import type { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
+import { ATTEMPT_TIMEOUT_MS } from '#src/client/http.ts'
+import type { FaultyProxy, ProxiedRequest } from '#support/e2e/faulty-proxy.ts'
 import { isMoveResponse } from '#support/e2e/websocket-frames.ts'
 import { eventually } from '#support/eventually.ts'
 import { SECRET_RULES } from '#support/queues.ts'
 import type { View } from '#support/secret-rules.ts'
 import { Cluster, DUEL, NO_PROCESSES, retryBudget } from '#support/conformance/cluster.ts'
-import { type Context, expectEarlyRetry, type Player, scenario } from './scenario.ts'
+import { startLogin } from './login.ts'
+import { type Context, expectEarlyRetry, type Player, scenario, TIMER_SLACK_MS } from './scenario.ts'
 
 const DOWNTIME_MS = 5_000
+/** Without `queued` messages, a client would abandon its attempt sooner. */
+const QUEUED_MS = 7_500
 const MIN_PROBE_INTERVAL_MS = 600
+/** The backoff starts below that interval. */
+const EARLY_PROBES = 5
 const GRACE_MS = 5_000
 
 const QUEUES = { duel: { ...DUEL, rules: SECRET_RULES } }
@@ -18,9 +24,12 @@ const QUEUES = { duel: { ...DUEL, rules: SECRET_RULES } }
 const startCluster = ({ together, cleanup }: Context, processes?: string[]) =>
   together(async () => cleanup.use(await Cluster.startMainOnly(QUEUES, processes)))
 
-async function startMatch({ cleanup, join, unique: pool }: Context, cluster: Cluster) {
+async function startMatch({ cleanup, join, unique: pool }: Context, cluster: Cluster, tokenUrl?: string) {
   const network = await cluster.openNetwork(cleanup)
-  const [player, opponent] = await Promise.all([join(network.url), cluster.startOpponent(cleanup)])
+  const [player, opponent] = await Promise.all([
+    join(network.url, { token_url: tokenUrl }),
+    cluster.startOpponent(cleanup),
+  ])
   await Promise.all([player.call('play', { queue: 'duel', pool }), opponent.play('duel', { pool })])
   return { network, player }
 }
@@ -78,10 +87,12 @@ scenario(
 )
 
 scenario(
-  '[MATCH-281, MATCH-282] Restarted server: is probed while it is down, and receives the pending move',
+  '[MATCH-282, CLIENT-15, CLIENT-1300, CLIENT-1400] Restarted server: admits one waiting socket, which carries the pending move',
   async (context) => {
     const cluster = await startCluster(context)
-    const { network, player } = await startMatch(context, cluster)
+    // The server ignores the token, but a client must not resend the move while it waits for one.
+    const tokenUrl = await startLogin(context.cleanup, () => 'any.token.works')
+    const { network, player } = await startMatch(context, cluster, tokenUrl)
     // Some HTTP libraries repeat a request on their own if a proxy closes the connection without a response.
     network.isBadGateway = true
     await context.together(() => cluster.kill('main'))
@@ -90,25 +101,78 @@ scenario(
     const move = player.call('move', { move: 'mine' })
     await sleep(DOWNTIME_MS)
     await player.waitFor('a third probe', () => requestsTo(network, '/regions', killedAtMs)[2])
+    const knownDownAtMs = performance.now()
 
     await context.together(() => cluster.restart('main'))
+    // A `clock` message could justify a resend.
+    network.editMessages((message) => (message['type'] === 'clock' ? undefined : message))
+    network.queueSockets()
     network.isBadGateway = false
     const recoveredAtMs = performance.now()
-    await player.waitFor('a reconnect', () => player.history.at(-1) === 'live')
+    const connectionsBefore = network.count
+    await player.waitFor('an attempt', () => network.sockets(recoveredAtMs)[0])
     const reconnect = secondsSince(recoveredAtMs)
-    await move
-    const measurement = `socket ${reconnect}, move ${secondsSince(recoveredAtMs)}`
+    const maxProbes = (performance.now() - killedAtMs) / MIN_PROBE_INTERVAL_MS + EARLY_PROBES
 
-    const elapsedMs = performance.now() - killedAtMs
-    const probes = requestsTo(network, '/regions', killedAtMs).length
-    const attempts = network.sockets(killedAtMs).length + requestsTo(network, '/moves').length
-    // The move's first attempt, the socket after the probe, and the resend are free.
-    const maxAttempts = retryBudget(elapsedMs) + 3
-    expect(attempts).toBeLessThanOrEqual(maxAttempts)
-    // An attempt can have a probe of its own, or send one instead of opening a socket.
-    expect(probes).toBeLessThanOrEqual(elapsedMs / MIN_PROBE_INTERVAL_MS + maxAttempts)
+    await sleep(QUEUED_MS)
+    expect(player.history).toEqual(['live', 'reconnecting'])
+    expect(network.sockets(knownDownAtMs)).toHaveLength(1)
+    expect(network.requests(knownDownAtMs)).toEqual(requestsTo(network, '/regions', knownDownAtMs))
+    expect(requestsTo(network, '/regions', killedAtMs).length).toBeLessThanOrEqual(maxProbes)
+    expect(requestsTo(network, '/moves').length).toBeLessThanOrEqual(retryBudget(knownDownAtMs - killedAtMs))
+    // The running server gets one probe and one socket.
+    expect(network.count - connectionsBefore).toBeLessThanOrEqual(2)
+
+    network.admitSockets()
+    await move
     await expectOneMove(player)
-    return measurement
+    expect(network.moves.map(({ transport }) => transport)).toEqual(['socket', 'socket'])
+    return `attempt after ${reconnect}`
+  },
+)
+
+/** The first change breaks the socket, and the second leaves an attempt or a probe without a response forever. */
+async function changeNetworkTwice(context: Context, cluster: Cluster, hanging: 'attempt' | 'probe') {
+  const { network, player } = await startMatch(
+    { ...context, unique: `${context.unique}-${hanging}` },
+    cluster,
+  )
+  const droppedAtMs = performance.now()
+  const attempts = () => network.sockets(droppedAtMs)
+  const probes = () => requestsTo(network, '/regions', droppedAtMs)
+
+  network.drop()
+  if (hanging === 'attempt') {
+    network.hangNext('/live')
+  } else {
+    network.hangNext('/regions')
+    network.isBadGateway = true
+    await player.waitFor('a probe', () => probes()[0])
+    network.isBadGateway = false
+  }
+  await player.waitFor('a reconnect', () => player.history.join() === 'live,reconnecting,live')
+  const measurement = `${hanging} ${secondsSince(droppedAtMs)}`
+
+  const isBeforeTimeout = ({ atMs }: ProxiedRequest) =>
+    atMs < droppedAtMs + ATTEMPT_TIMEOUT_MS - TIMER_SLACK_MS
+  expect(attempts().filter(isBeforeTimeout).length).toBeLessThanOrEqual(1)
+  expect(probes().filter(isBeforeTimeout).length).toBeLessThanOrEqual(1)
+  // However the attempt has failed, the next one begins with a probe.
+  expect(probes()).not.toEqual([])
+  await player.call('move', { move: 'mine' })
+  await expectOneMove(player)
+  return measurement
+}
+
+scenario(
+  '[CLIENT-2, CLIENT-1300] Network changes twice: returns although an attempt or a probe hangs',
+  async (context) => {
+    const cluster = await startCluster(context, NO_PROCESSES)
+    const measurements = await Promise.all([
+      changeNetworkTwice(context, cluster, 'attempt'),
+      changeNetworkTwice(context, cluster, 'probe'),
+    ])
+    return measurements.join(', ')
   },
 )
 

@@ -1,13 +1,11 @@
 // A server that requires tokens, and that lets only game servers write scores.
-import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { DUEL_QUEUES } from '#support/queues.ts'
+import { startLogin } from './login.ts'
 import { type Context, scenario } from './scenario.ts'
 
 const PLAYER_KEY = 'a-secret-of-32-characters-or-more'
@@ -30,15 +28,10 @@ afterAll(() => cluster[Symbol.asyncDispose]())
 
 /** Starts a login service and a player. `lifetime` returns for how many seconds the server accepts the next token. */
 async function logIn({ cleanup, join, unique }: Context, lifetime: () => number) {
-  const login = createServer((_request, response) =>
-    response.end(
-      sign({ sub: unique, exp: Math.floor(Date.now() / 1_000) - CLOCK_TOLERANCE_SECONDS + lifetime() }),
-    ),
+  const tokenUrl = await startLogin(cleanup, () =>
+    sign({ sub: unique, exp: Math.floor(Date.now() / 1_000) - CLOCK_TOLERANCE_SECONDS + lifetime() }),
   )
-  await once(login.listen(0, '127.0.0.1'), 'listening')
-  cleanup.defer(() => login.close().closeAllConnections())
   const network = cleanup.adopt(await FaultyProxy.open(port, 1), (proxy) => proxy.close())
-  const tokenUrl = `http://127.0.0.1:${(login.address() as AddressInfo).port}`
   return { network, player: await join(network.url, { user_id: unique, token_url: tokenUrl }) }
 }
 

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../ports.ts'
+import { SocketQueue } from './socket-queue.ts'
 import {
   CLOSE_FRAME,
   editMessages,
@@ -68,6 +69,8 @@ export class FaultyProxy {
   readonly #delaysMs: number[] = []
   #socketLifetimeMs: number | undefined
   #nextLoss: LostResponse | undefined
+  #nextHangingPath: string | undefined
+  #queue: SocketQueue | undefined
   #cutsNextFrame = false
   #edit: MessageEdit | undefined
   #responseEdit: ResponseEdit | undefined
@@ -108,7 +111,22 @@ export class FaultyProxy {
 
   /** Silently stops all traffic on the existing WebSockets. New WebSockets still work. */
   silence(): void {
-    for (const socket of this.#feeds) socket.removeAllListeners('data').removeAllListeners('close').resume()
+    for (const socket of this.#feeds) stopForwarding(socket)
+  }
+
+  /** The next request or handshake whose path includes `path` gets no response, and its connection stays open. */
+  hangNext(path: string): void {
+    this.#nextHangingPath = path
+  }
+
+  /** Keeps new WebSockets waiting, as a busy server would, until `admitSockets` is called. */
+  queueSockets(): void {
+    this.#queue ??= new SocketQueue()
+  }
+
+  admitSockets(): void {
+    this.#queue?.admitAll()
+    this.#queue = undefined
   }
 
   /** Closes the existing WebSockets as a server would. */
@@ -161,6 +179,7 @@ export class FaultyProxy {
   }
 
   close(): void {
+    this.admitSockets()
     this.drop()
     for (const server of this.#servers) server.close()
   }
@@ -175,6 +194,7 @@ export class FaultyProxy {
       lastRequest = request ?? lastRequest
       if (lastRequest) this.#recordMoves(data, lastRequest)
       if (!request) return
+      if (this.#takeHang(request)) return stopForwarding(server)
       if (isHandshake(request)) {
         this.#feeds.add(client).add(server)
         this.#feedClients.add(client)
@@ -190,7 +210,8 @@ export class FaultyProxy {
         return this.#rewritePorts(editResponse(data, lastRequest.path, this.#responseEdit))
 
       const edit = isFeed && this.#edit
-      return this.#rewritePorts(edit ? editMessages(data, edit) : data)
+      const edited = this.#rewritePorts(edit ? editMessages(data, edit) : data)
+      return this.#queue && lastRequest ? this.#queue.filter(client, lastRequest.path, edited) : edited
     })
   }
 
@@ -198,9 +219,15 @@ export class FaultyProxy {
     this.#sockets.add(client)
     client.on('error', () => {})
     client.once('data', (data: Buffer) => {
-      this.#record(data, index)
-      client.end(BAD_GATEWAY)
+      const request = this.#record(data, index)
+      if (!request || !this.#takeHang(request)) client.end(BAD_GATEWAY)
     })
+  }
+
+  #takeHang({ path }: ProxiedRequest): boolean {
+    const hangs = this.#nextHangingPath !== undefined && path.includes(this.#nextHangingPath)
+    if (hangs) this.#nextHangingPath = undefined
+    return hangs
   }
 
   /** Logs and returns the request, if the data is the start of one. */
@@ -267,6 +294,10 @@ export class FaultyProxy {
     )
     return Buffer.from(changed, 'latin1')
   }
+}
+
+function stopForwarding(from: Socket): void {
+  from.removeAllListeners('data').removeAllListeners('close').resume()
 }
 
 /** A response that spans two chunks passes unchanged. */

@@ -53,7 +53,7 @@ function splitFrames(data: Buffer): Frame[] {
   return [{ bytes, message: JSON.parse(Buffer.from(payload).toString()) }, ...rest]
 }
 
-function textFrame(message: Message): Buffer {
+export function textFrame(message: Message): Buffer {
   const payload = Buffer.from(JSON.stringify(message))
   const { length } = payload
   const lengthBytes = length < LONG_LENGTH ? [length] : [LONG_LENGTH, length >> 8, length & 0xff]
