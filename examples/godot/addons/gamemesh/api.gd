@@ -12,6 +12,10 @@ const FINAL_CODES: Array[String] = ["cooldown", "rules_failed"]
 var token := ""
 ## The first address is the current one.
 var addresses: Array[String] = []
+## True from a failure of the socket until a server admits the next one.
+var is_reconnecting := false
+## True while that next socket is open and waiting for its turn.
+var is_queued := false
 
 
 static func now() -> float:
@@ -19,8 +23,8 @@ static func now() -> float:
 
 
 ## The jitter keeps the players of a failed server from reaching the next one all at once.
-static func backoff_seconds(failures: int) -> float:
-	var seconds := minf(FIRST_BACKOFF_SECONDS * pow(2, failures), MAX_BACKOFF_SECONDS)
+static func backoff_seconds(failures: int, max_seconds := MAX_BACKOFF_SECONDS) -> float:
+	var seconds := minf(FIRST_BACKOFF_SECONDS * pow(2, failures), max_seconds)
 	return seconds * randf_range(0.5, 1.0)
 
 
@@ -54,6 +58,11 @@ func request(
 	var response: GamemeshResponse
 
 	while true:
+		# Requests must not compete with a reconnect. Unless the socket is queued, the first attempt
+		# goes ahead, because the network may block only sockets.
+		while (is_queued or (is_reconnecting and failures > 0)) and now() < deadline:
+			await get_tree().process_frame
+
 		var address := addresses[0]
 		var attempt := await _attempt(method, address + path, json)
 		response = attempt.to_response()

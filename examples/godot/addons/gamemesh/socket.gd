@@ -10,6 +10,10 @@ const Api := preload("api.gd")
 const Json := preload("json.gd")
 
 const CONNECT_SECONDS := 7.0
+## Signs of life extend an attempt only for this long after its start.
+const MAX_QUEUED_SECONDS := 60.0
+## The match clock resumes soon after a restart, so a player in a match must return quickly.
+const URGENT_BACKOFF_SECONDS := 1.2
 const IDLE_SECONDS := 1.5
 const PING_SECONDS := 2.0
 const GIVE_UP_SECONDS := 120.0
@@ -26,23 +30,26 @@ const FINAL_CLOSE_CODES := {
 	4409: "replaced",
 }
 
-enum State { CLOSED, WAITING, CONNECTING, AUTHENTICATING, ONLINE, PINGING }
+enum State { CLOSED, WAITING, CONNECTING, QUEUED, ONLINE, PINGING }
 
 ## The server of the latest connection.
 var address := ""
 
 var _api: Api
+var _is_playing: Callable
 var _path := ""
 var _peer: WebSocketPeer
 var _state := State.CLOSED
 ## When the current state times out.
 var _deadline := 0.0
+var _attempt_started_at := 0.0
 var _failures := 0
 var _first_failure_at := 0.0
 
 
-func _init(api: Api) -> void:
+func _init(api: Api, is_playing: Callable) -> void:
 	_api = api
+	_is_playing = is_playing
 
 
 func _process(_delta: float) -> void:
@@ -70,7 +77,7 @@ func is_online() -> bool:
 func _poll() -> void:
 	_peer.poll()
 	if _state == State.CONNECTING and _peer.get_ready_state() == WebSocketPeer.STATE_OPEN:
-		_state = State.AUTHENTICATING
+		_enter(State.QUEUED, CONNECT_SECONDS)
 		_peer.send_text(JSON.stringify({"type": "token", "token": _api.token}))
 
 	# A signal's handler may close the socket.
@@ -86,6 +93,15 @@ func _poll() -> void:
 
 
 func _handle_message(message: Dictionary) -> void:
+	if message.get("type") == "queued":
+		# A new attempt would go to the end of the server's queue.
+		if Api.now() - _attempt_started_at < MAX_QUEUED_SECONDS:
+			_enter(State.QUEUED, CONNECT_SECONDS)
+		return
+
+	# The requests that have waited go to the server that admitted the socket.
+	if _state == State.QUEUED:
+		_api.prefer_address(address)
 	# A server that accepts sockets only to close them must not reset the backoff.
 	if message.get("type") in ["pong", "state"]:
 		_failures = 0
@@ -106,10 +122,15 @@ func _handle_timeout() -> void:
 
 func _connect_to_server() -> void:
 	address = _api.addresses[0]
+	var url := "ws" + address.trim_prefix("http") + _path + "&queued=true"
+	if _is_playing.call():
+		url += "&playing=true"
+
+	_attempt_started_at = Api.now()
 	_peer = WebSocketPeer.new()
 	_peer.inbound_buffer_size = BUFFER_BYTES
 	_enter(State.CONNECTING, CONNECT_SECONDS)
-	if _peer.connect_to_url("ws" + address.trim_prefix("http") + _path) != OK:
+	if _peer.connect_to_url(url) != OK:
 		_fail_over()
 
 
@@ -121,7 +142,10 @@ func _fail_over() -> void:
 		return
 
 	_api.report_failure(address)
-	var wait := Api.backoff_seconds(_failures)
+	# A server that opens sockets only to close them is overloaded, so it gets the full backoff.
+	var is_urgent: bool = _state == State.CONNECTING and _is_playing.call()
+	var max_seconds := URGENT_BACKOFF_SECONDS if is_urgent else Api.MAX_BACKOFF_SECONDS
+	var wait := Api.backoff_seconds(_failures, max_seconds)
 	_failures += 1
 	_disconnect(State.WAITING, wait)
 
@@ -141,5 +165,7 @@ func _enter(state: State, seconds: float) -> void:
 	var was_online := is_online()
 	_state = state
 	_deadline = Api.now() + seconds
+	_api.is_reconnecting = _failures > 0 and state != State.CLOSED and not is_online()
+	_api.is_queued = _api.is_reconnecting and state == State.QUEUED
 	if is_online() != was_online:
 		connection_changed.emit(is_online())

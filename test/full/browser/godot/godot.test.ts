@@ -1,10 +1,12 @@
 import { cpSync, globSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import type { Page } from 'playwright-core'
 import { openBrowser } from '#support/browser/browser.ts'
 import { drop, shell, status } from '#support/browser/generated-game.ts'
+import { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
 import { eventually } from '#support/eventually.ts'
 import { itNeeding, missingNeeds } from '#support/needs.ts'
@@ -17,6 +19,12 @@ const it = itNeeding('Godot', 'POSIX signals')
 const GODOT_COLUMN = 1
 /** The browser never gets four in a row, so Godot wins with its fourth disc, whoever starts. */
 const BROWSER_COLUMNS = [2, 3, 2, 3]
+
+/** Without `queued` messages, the add-on would abandon its attempt sooner. */
+const QUEUED_MS = 9_000
+/** Outside a match, the backoff after this many attempts is always longer than `SHORT_BACKOFF_MS`. */
+const EARLY_ATTEMPTS = 6
+const SHORT_BACKOFF_MS = 2_000
 
 const GUIDE_SCENE = `[gd_scene format=3]
 [ext_resource type="Script" path="res://guide.gd" id="1"]
@@ -162,6 +170,44 @@ it('[GAME-2] Godot shows its move while its socket is silent, reports the end on
   godot.send('play_and_cancel')
   await godot.shows('No opponent found')
   expect(godot.printed('ended')).toHaveLength(1)
+})
+
+it('[GAME-1400] Godot returns quickly after an outage, keeps its place in the queue, and then sends its move', async () => {
+  await using server = await startServer(starter)
+  await using cleanup = new AsyncDisposableStack()
+  const network = await FaultyProxy.open(Number(new URL(server.url).port), 1)
+  cleanup.defer(() => network.close())
+  await using browser = await openBrowser()
+  await using godot = runScene(network.url)
+  await joinMatch(await browser.newPage(), server.url)
+  await godot.shows('Your turn')
+
+  const failedAtMs = performance.now()
+  network.isBadGateway = true
+  network.drop()
+  await godot.until('Godot is offline', () => godot.scene.server === '')
+  godot.send(GODOT_COLUMN)
+  await godot.until('the backoff stays short', () => {
+    const [previous, last] = network.sockets(failedAtMs).slice(EARLY_ATTEMPTS).slice(-2)
+    return Number(last?.atMs) - Number(previous?.atMs) < SHORT_BACKOFF_MS
+  })
+  expect(network.requests(failedAtMs)).toHaveLength(1)
+
+  network.queueSockets()
+  network.isBadGateway = false
+  const connectionsBefore = network.count
+  await godot.until('Godot connects', () => network.count > connectionsBefore)
+  await sleep(QUEUED_MS / 2)
+  // A new request must wait too. This one changes nothing, because the ticket has a match.
+  godot.send('cancel')
+  await sleep(QUEUED_MS / 2)
+  expect(godot.scene.server).toBe('')
+  expect(network.count - connectionsBefore).toBe(1)
+
+  network.admitSockets()
+  await godot.until('Godot sees its move', () => discsIn(godot, GODOT_COLUMN) === 1)
+  expect(network.moves).toHaveLength(1)
+  expect(godot.scriptErrors).toEqual([])
 })
 
 it('[GAME-2] after a restart, Godot is the same guest, resumes its match and reads the whole log', async () => {
