@@ -57,8 +57,11 @@ namespace Gamemesh.Internal
             }
 
             // If the budget cut a round short, the next round begins with the servers that were
-            // left out.
-            var recipients = _call.SentTo.Skip(_call.CopiesBeforeReconnect);
+            // left out. While the store is busy, they would be no faster, and would have to read
+            // the match first.
+            var recipients = _api.Budget.IsBusy
+                ? Enumerable.Empty<Server>()
+                : _call.SentTo.Skip(_call.CopiesBeforeReconnect);
             var next = _api.Order()
                 .Except(_tried)
                 .OrderBy(server => recipients.Count(recipient => recipient == server))
