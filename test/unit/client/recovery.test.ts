@@ -240,6 +240,26 @@ it.each(['ignoresProbes', 'ignoresSockets'] as const)(
   },
 )
 
+it.each(['ignoresProbes', 'ignoresSockets'] as const)(
+  '[CLIENT-15] during a deployment, a proxy that %s gets no other connection for 20 s',
+  async (fault) => {
+    await start(['eu'])
+    game.downHosts = ['eu']
+    game.socket.closeWith(1012)
+    await game.pass(3_000)
+    game.downHosts = []
+    game[fault] = true
+    await game.pass(1_500)
+
+    const connections = () => FakeSocket.all.length + game.sent('regions').length
+    const before = connections()
+    await game.pass(18_000)
+    expect(connections()).toBe(before)
+    await game.pass(4_000)
+    expect(connections()).toBe(before + 1)
+  },
+)
+
 it('[CLIENT-2] a phone that reports a new network does not wait for a probe on the previous one', async () => {
   const device = new EventTarget()
   Object.assign(globalThis, { addEventListener: device.addEventListener.bind(device) })

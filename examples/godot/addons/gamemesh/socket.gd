@@ -10,6 +10,9 @@ const Api := preload("api.gd")
 const Json := preload("json.gd")
 
 const CONNECT_SECONDS := 7.0
+## During a restart, a proxy's TLS handshakes pile up, and a new attempt would only add another.
+const RESTART_CONNECT_SECONDS := 20.0
+const RESTART_CLOSE_CODE := 1012
 ## Signs of life extend an attempt only for this long after its start.
 const MAX_QUEUED_SECONDS := 60.0
 ## The match clock resumes soon after a restart, so a player in a match must return quickly.
@@ -43,6 +46,7 @@ var _state := State.CLOSED
 ## When the current state times out.
 var _deadline := 0.0
 var _attempt_started_at := 0.0
+var _is_only_server_restarting := false
 var _failures := 0
 var _first_failure_at := 0.0
 
@@ -77,6 +81,7 @@ func is_online() -> bool:
 func _poll() -> void:
 	_peer.poll()
 	if _state == State.CONNECTING and _peer.get_ready_state() == WebSocketPeer.STATE_OPEN:
+		_is_only_server_restarting = false
 		_enter(State.QUEUED, CONNECT_SECONDS)
 		_peer.send_text(JSON.stringify({"type": "token", "token": _api.token}))
 
@@ -86,6 +91,8 @@ func _poll() -> void:
 
 	if _peer and _peer.get_ready_state() == WebSocketPeer.STATE_CLOSED:
 		var code := _peer.get_close_code()
+		if code == RESTART_CLOSE_CODE:
+			_is_only_server_restarting = _api.addresses.size() == 1
 		if code in FINAL_CLOSE_CODES:
 			_give_up(FINAL_CLOSE_CODES[code])
 		else:
@@ -129,7 +136,8 @@ func _connect_to_server() -> void:
 	_attempt_started_at = Api.now()
 	_peer = WebSocketPeer.new()
 	_peer.inbound_buffer_size = BUFFER_BYTES
-	_enter(State.CONNECTING, CONNECT_SECONDS)
+	var seconds := RESTART_CONNECT_SECONDS if _is_only_server_restarting else CONNECT_SECONDS
+	_enter(State.CONNECTING, seconds)
 	if _peer.connect_to_url(url) != OK:
 		_fail_over()
 

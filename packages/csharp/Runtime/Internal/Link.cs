@@ -70,7 +70,7 @@ namespace Gamemesh.Internal
             Server = server;
             Moves = new SocketMoves(Send);
             _sentNearest = Nearest;
-            TimeOutAfter(Platform.AttemptTimeoutMs + 2 * server.LatencyMs);
+            AbandonAfter(Platform.AttemptTimeoutMs + 2 * server.LatencyMs);
 
             var url = "ws" + server.Url.Substring("http".Length) + path;
             if (_sentNearest != "")
@@ -122,7 +122,7 @@ namespace Gamemesh.Internal
             IsServerUp = true;
             if (Time.NowMs - StartedAtMs < MaxQueuedMs)
             {
-                TimeOutAfter(AdmissionTimeoutMs);
+                AbandonAfter(AdmissionTimeoutMs);
             }
         }
 
@@ -213,6 +213,7 @@ namespace Gamemesh.Internal
             }
 
             Server.MarkUp();
+            Server.IsRestarting = false;
             KeepWaiting();
             Authenticate();
             while (true)
@@ -286,6 +287,9 @@ namespace Gamemesh.Internal
             _owner?.HandlePingOverdue(sentAtMs);
         }
 
+        private void AbandonAfter(double ms) =>
+            TimeOutAfter(Server.IsRestarting ? Server.RestartTimeoutMs : ms);
+
         private void TimeOutAfter(double ms) => _timeout.Set(ms, () => Fail(CloseCodes.TimedOut));
 
         private void Fail(int code)
@@ -303,6 +307,7 @@ namespace Gamemesh.Internal
                 Server.SocketFailedAtMs = Time.NowMs;
             }
 
+            Server.IsRestarting |= code == CloseCodes.Restart;
             Close();
             owner.HandleClose(this, code);
         }

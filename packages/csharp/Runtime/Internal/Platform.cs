@@ -54,13 +54,16 @@ namespace Gamemesh.Internal
         /// Sends one request. Every failure is a <see cref="GamemeshException"/>, even a
         /// cancellation.
         /// </summary>
-        public async Task<Json> FetchAsync(TransportRequest request, CancellationToken cancellation)
+        public async Task<Json> FetchAsync(
+            TransportRequest request,
+            CancellationToken cancellation,
+            int timeoutMs = AttemptTimeoutMs)
         {
             // Callers count the requests in flight, so even a failure must be asynchronous.
             await Task.Yield();
 
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            deadline.CancelAfter(AttemptTimeoutMs);
+            deadline.CancelAfter(timeoutMs);
             TransportResponse response;
             Json body;
             try
@@ -85,10 +88,10 @@ namespace Gamemesh.Internal
             throw new GamemeshException(request.Url, response, new Problem(body));
         }
 
-        public Task<Json> GetAsync(string url)
+        public Task<Json> GetAsync(string url, int timeoutMs = AttemptTimeoutMs)
         {
             var request = new TransportRequest("GET", url, new Dictionary<string, string>(), null);
-            return FetchAsync(request, CancellationToken.None);
+            return FetchAsync(request, CancellationToken.None, timeoutMs);
         }
 
         private static SynchronizationContext CaptureContext()

@@ -7,6 +7,12 @@ namespace Gamemesh.Internal
     {
         public const double Never = double.NegativeInfinity;
 
+        /// <summary>
+        /// During a restart, a proxy's TLS handshakes pile up, and a new connection would only add
+        /// another.
+        /// </summary>
+        public const int RestartTimeoutMs = 20_000;
+
         public Server(string url)
         {
             Url = url;
@@ -38,6 +44,12 @@ namespace Gamemesh.Internal
 
         /// <summary>True if a probe has failed, and the server has not responded since.</summary>
         public bool IsDown { get; set; }
+
+        /// <summary>
+        /// True after close code 1012 or a proxy's error page, until a socket opens. Both show that
+        /// the network works.
+        /// </summary>
+        public bool IsRestarting { get; set; }
 
         /// <summary>The probe that is in flight.</summary>
         public Task<bool>? Probe { get; set; }

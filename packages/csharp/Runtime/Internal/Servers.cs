@@ -240,11 +240,14 @@ namespace Gamemesh.Internal
         {
             try
             {
-                await Platform.GetAsync(server.RegionsUrl);
+                await Platform.GetAsync(
+                    server.RegionsUrl,
+                    server.IsRestarting ? Server.RestartTimeoutMs : Platform.AttemptTimeoutMs);
                 server.MarkUp();
             }
-            catch (GamemeshException)
+            catch (GamemeshException error)
             {
+                server.IsRestarting |= error.Status >= 500;
                 server.IsDown = true;
             }
 
