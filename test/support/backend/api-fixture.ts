@@ -197,7 +197,7 @@ export class FakeDeps {
       ...matchmaking,
       moves: new Moves({ ...requestDeps, ...matchmaking, loadShedder }),
       feeds: {
-        needsToken: () => false,
+        access: { needsToken: () => false },
         admit: async () => {
           throw new RequestRejectedError('overloaded', 'there are no feeds')
         },

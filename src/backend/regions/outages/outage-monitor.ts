@@ -97,7 +97,7 @@ export class OutageMonitor {
     const { runtime } = this.#deps
     this.#recordSuccess()
     // Until the registry shows a running peer, assume that there is none.
-    this.#inherit([], this.#lastRenewal)
+    this.#ended = inheritOutages([], this.#lastRenewal, runtime.wallNowMs())
 
     const intervalMs = () =>
       between(runtime.random('outage-probes'), MIN_PROBE_INTERVAL_MS, MAX_PROBE_INTERVAL_MS)
@@ -114,18 +114,14 @@ export class OutageMonitor {
     if (!this.#lastSuccess) return
     if (!this.#peers) {
       this.#recordSuccess()
-      this.#inherit(peers, lastRenewal)
+      this.#ended = inheritOutages(peers, lastRenewal, this.#deps.runtime.wallNowMs())
+      // An outage that starts at 0 is only the time before the cluster's first start.
+      this.restartedAtMs = this.#ended.findLast(({ startMs }) => startMs > 0)?.endMs ?? -Infinity
     }
     this.#peers = peers
 
     const last = this.#ended.at(-1)
     if (last) this.#ended = [...this.#ended.slice(0, -1), this.#classify(last)]
-  }
-
-  #inherit(peers: readonly PeerOutages[], lastRenewal: PeerOutages | undefined): void {
-    this.#ended = inheritOutages(peers, lastRenewal, this.#deps.runtime.wallNowMs())
-    // An outage that starts at 0 is only the time before the cluster's first start.
-    this.restartedAtMs = this.#ended.findLast(({ startMs }) => startMs > 0)?.endMs ?? -Infinity
   }
 
   async #probe(): Promise<void> {

@@ -25,7 +25,7 @@ beforeEach(async () => {
     log: recordingLog(lines),
     events: { requestFinished: (_route, _method, status) => loggedStatuses.push(status) },
     feeds: {
-      needsToken: () => false,
+      access: { needsToken: () => false },
       async admit(id) {
         if (id === STOPPING_ID) throw new RequestRejectedError('shutting_down', 'Connect to another server.')
         if (id !== SESSION_ID) throw new RequestRejectedError('overloaded', 'Try another server.')

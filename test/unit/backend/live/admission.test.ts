@@ -54,6 +54,15 @@ it('[HTTP-1401] a full server evicts anonymous sockets, but not the players in i
   ])
 })
 
+it('[HTTP-1401] a socket whose token expires in the queue is not admitted', async () => {
+  const caller = { kind: 'player', userId: USER, expiresAtMs: Infinity }
+  const { joinQueue, catchUp } = await busyServer({ identify: () => caller })
+  const client = await joinQueue()
+  caller.expiresAtMs = 0
+  await catchUp()
+  expect(client).toMatchObject({ closed: { code: 4401 }, messages: [] })
+})
+
 it('[HTTP-1401] one account keeps only a few places', async () => {
   const { joinQueue, advance } = await busyServer({ maxFeeds: 100 })
   const clients = await Promise.all(Array.from({ length: 50 }, () => joinQueue()))

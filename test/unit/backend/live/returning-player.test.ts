@@ -7,7 +7,7 @@ const TTL_MS = 300_000
 
 async function createServer({ isOverloaded = true, ttlMs = 0, hasOpenTicket = false } = {}) {
   const storeLimit = { isOverloaded }
-  const peers = { isSurging: false }
+  const peers = { isSurging: false, isRecovering: true }
   const outageMonitor = { canUseStore: true }
   const tickets = {
     addFeed: () => () => {},
@@ -125,6 +125,14 @@ describe('an overloaded server', () => {
       expect(client.take('busy')).toHaveLength(hasOpenTicket ? 3 : 0)
     },
   )
+
+  it('[LOAD-23] lets its players take their moves elsewhere if their clocks would keep running', async () => {
+    const { resume, peers, advance } = await createServer({ hasOpenTicket: true })
+    peers.isRecovering = false
+    const client = await resume()
+    await advance(3_000)
+    expect(client.take('busy')).toHaveLength(0)
+  })
 
   it('[LOAD-23] sends busy to a returning player, unless it has lost the store', async () => {
     const { resume, storeLimit, outageMonitor, advance } = await createServer({ isOverloaded: false })

@@ -227,12 +227,15 @@ describe('reconnects and tabs', () => {
     expect(ann.messages).toContainEqual(expect.objectContaining({ type: 'ticket', status: 'matched' }))
   })
 
-  it('a returning player whose read was shed tries again almost at once', async () => {
-    const { resumeMatch, faults, advance } = await connectedMatch()
+  it('a returning player whose read was shed after a wait tries again at once', async () => {
+    const { resumeMatch, faults, advance, runtime } = await connectedMatch()
     await advance(10_000)
-    jest.spyOn(faults.store, 'read').mockRejectedValueOnce(new OverloadedError('shed'))
+    jest.spyOn(faults.store, 'read').mockImplementationOnce(async () => {
+      await runtime.sleep(2_500)
+      throw new OverloadedError('shed')
+    })
     const ann = resumeMatch('ann')
-    await advance(250)
+    await advance(2_750)
     expect(ann.messages).toContainEqual(expect.objectContaining({ type: 'ticket', status: 'matched' }))
   })
 

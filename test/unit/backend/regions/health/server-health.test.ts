@@ -116,6 +116,22 @@ it("[HEALTH-4] a server corrects its wrong clock even if it starts right after t
   expect(runtime.wallNowMs()).toBe(clock.trueMs())
 })
 
+it('[MATCH-1400] a server stays busy through one idle second, but not through two', async () => {
+  const { a, run } = await startPair()
+  const pass = async (isBusy: boolean, ms: number) => {
+    a.faults.isBusy = isBusy
+    await run(ms)
+    return a.health.busySinceMs
+  }
+  const sinceMs = await pass(true, 3_000)
+  expect(sinceMs).toBeDefined()
+  expect([await pass(false, 1_000), await pass(true, 1_000), await pass(false, 2_000)]).toEqual([
+    sinceMs,
+    sinceMs,
+    undefined,
+  ])
+})
+
 describe.each(FAULTS)('the problem "%s"', (problem, setFault) => {
   it('[HEALTH-1] makes its server unhealthy until it ends', async () => {
     const { a, b, add, run } = await startPair()
