@@ -4,9 +4,9 @@ import { type AddressInfo, createServer, type Server } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 
 /** Node accepts one connection per listener and event loop turn, so a busy server with one listener locks out new clients. */
-export const LISTENERS = 32
+const LISTENERS = 128
 /** The size of the kernel's accept queues, in total. When a queue is full, new clients wait at least a second to retry. */
-const BACKLOG = 4_096
+const BACKLOG = 16_384
 
 /**
  * Binds `server`, and adds more listeners on the same port if the system allows it. They pass their connections to
