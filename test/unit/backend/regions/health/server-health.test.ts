@@ -116,7 +116,7 @@ it("[HEALTH-4] a server corrects its wrong clock even if it starts right after t
   expect(runtime.wallNowMs()).toBe(clock.trueMs())
 })
 
-it('[MATCH-1400] a server stays busy through one idle second, but not through two', async () => {
+it('[MATCH-1400] a busy period continues after a short lull, but not after a long one', async () => {
   const { a, run } = await startPair()
   const pass = async (isBusy: boolean, ms: number) => {
     a.faults.isBusy = isBusy
@@ -130,6 +130,11 @@ it('[MATCH-1400] a server stays busy through one idle second, but not through tw
     sinceMs,
     undefined,
   ])
+
+  await pass(false, 3_000)
+  expect(await pass(true, 1_000)).toBe(sinceMs)
+  await pass(false, 8_000)
+  expect(await pass(true, 1_000)).not.toBe(sinceMs)
 })
 
 describe.each(FAULTS)('the problem "%s"', (problem, setFault) => {
