@@ -14,13 +14,10 @@ export interface Runtime {
    * corrected, so do not use it to measure durations.
    */
   wallNowMs(): number
-  /**
-   * Returns the most that `wallNowMs` can be ahead of the true time after a clock jump. Expiry checks subtract this
-   * value from `wallNowMs`, so that a jump never makes anything expire early.
-   */
+  /** Returns how far `wallNowMs` may be ahead after a jump. Subtract it before deleting data, because that cannot be undone. */
   clockUncertaintyMs(): number
   /** Lets a server that knows the store's time overrule the system clock. */
-  readonly clock: Pick<SteadyClock, 'systemLeadMs' | 'trustSystem' | 'distrustSystem' | 'correct'>
+  readonly clock: Pick<SteadyClock, 'systemLeadMs' | 'correct' | 'followJump'>
   /** Returns milliseconds on a monotonic clock. Use it for deadlines and liveness checks. */
   monotonicNowMs(): number
   /**

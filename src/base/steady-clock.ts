@@ -1,114 +1,64 @@
 /** A larger change of the system clock is a jump. Routine time synchronization makes smaller changes. */
 const JUMP_THRESHOLD_MS = 1_000
-/** A jump is ignored until it has lasted this long. */
-export const JUMP_DELAY_MS = 30_000
-/**
- * How fast the uncertainty shrinks, as a fraction of elapsed time. The uncertainty from a one-hour jump reaches zero
- * after ten hours.
- */
-const DECAY_RATE = 0.1
+/** The uncertainty from a jump of one hour shrinks to zero in ten hours. */
+const UNCERTAINTY_DECAY = 10
 
 interface ClockSources {
   /** The system's wall clock, which can jump. */
   readonly wallMs: () => number
   /** A monotonic clock. */
   readonly elapsedMs: () => number
-  readonly onJump: (jumpMs: number) => void
+  /** The caller decides what to do about a jump. Without this function, the clock follows it at once. */
+  readonly onJump?: ((jumpMs: number) => void) | undefined
 }
 
-/**
- * A wall clock that ignores a jump of the system clock at first, and forgets a jump that is reversed.
- *
- * If the jump lasts, either the old time or the new time could be wrong, so the clock keeps both as bounds. Timestamps
- * use the upper bound, so they do not go back. Expiry checks use the lower bound, so nothing expires early. The gap
- * between the bounds is the uncertainty. It shrinks as both bounds converge on the system time.
- */
+/** A wall clock that runs on through a jump of the system clock, so a jump that is reversed leaves no trace. */
 export class SteadyClock {
   readonly #sources: ClockSources
-  readonly #jumpDelayMs: number
-  /** An offset is a wall time minus the monotonic time. */
-  #systemOffset: number
-  #maxOffset: number
-  #minOffset: number
-  #offsetBeforeJump = Infinity
-  #followsSystemFromMs = -Infinity
-  #readAtMs: number
+  /** The system time minus the monotonic time. */
+  #systemOffsetMs: number
+  #systemLeadMs = 0
   #lastNowMs = 0
+  #uncertainUntilMs = 0
 
-  constructor(sources: ClockSources, jumpDelayMs = JUMP_DELAY_MS) {
+  constructor(sources: ClockSources) {
     this.#sources = sources
-    this.#jumpDelayMs = jumpDelayMs
-    this.#readAtMs = sources.elapsedMs()
-    this.#systemOffset = sources.wallMs() - this.#readAtMs
-    this.#maxOffset = this.#systemOffset
-    this.#minOffset = this.#systemOffset
+    this.#systemOffsetMs = sources.wallMs() - sources.elapsedMs()
   }
 
-  /** Returns whole milliseconds since the Unix epoch. The value decreases only when a wrong time is corrected. */
+  /** Returns whole milliseconds since the Unix epoch. Only a correction of over a second makes the value decrease. */
   nowMs(): number {
-    const elapsedMs = this.#read()
-    this.#lastNowMs = Math.max(this.#lastNowMs, Math.floor(elapsedMs + this.#maxOffset))
-    return this.#lastNowMs
-  }
+    const { wallMs, elapsedMs, onJump = (jumpMs) => this.followJump(jumpMs) } = this.#sources
+    const systemMs = wallMs()
+    const changeMs = systemMs - elapsedMs() - this.#systemOffsetMs
+    this.#systemOffsetMs += changeMs
+    if (Math.abs(changeMs) > JUMP_THRESHOLD_MS) {
+      this.#systemLeadMs += changeMs
+      onJump(changeMs)
+    }
 
-  uncertaintyMs(): number {
-    const elapsedMs = this.#read()
-    return Math.max(
-      0,
-      Math.ceil(Math.max(this.#lastNowMs, elapsedMs + this.#maxOffset) - (elapsedMs + this.#minOffset)),
-    )
+    this.#lastNowMs = Math.max(this.#lastNowMs, Math.floor(systemMs - this.#systemLeadMs))
+    return this.#lastNowMs
   }
 
   /** Returns how far the system clock is ahead of this clock. */
   systemLeadMs(): number {
-    this.#read()
-    return this.#systemOffset - this.#maxOffset
+    this.nowMs()
+    return this.#systemLeadMs
   }
 
-  /** Ignores the system clock's jump until `trustSystem` is called, however long the jump lasts. */
-  distrustSystem(): void {
-    this.#followsSystemFromMs = Infinity
+  uncertaintyMs(): number {
+    return Math.max(0, Math.ceil((this.#uncertainUntilMs - this.#sources.elapsedMs()) / UNCERTAINTY_DECAY))
   }
 
-  trustSystem(): void {
-    this.#followsSystemFromMs = Math.min(this.#followsSystemFromMs, this.#read() + this.#jumpDelayMs)
-  }
-
-  /** Moves the clock to a time that is known to be right, which leaves no uncertainty. */
   correct(byMs: number): void {
-    this.distrustSystem()
-    this.#reset(this.#maxOffset + byMs)
+    this.#systemLeadMs -= byMs
+    if (byMs < -JUMP_THRESHOLD_MS) this.#lastNowMs = 0
   }
 
-  #reset(offset: number): void {
-    this.#maxOffset = offset
-    this.#minOffset = offset
-    this.#lastNowMs = 0
-  }
-
-  #read(): number {
-    const elapsedMs = this.#sources.elapsedMs()
-    const offset = this.#sources.wallMs() - elapsedMs
-    const change = offset - this.#systemOffset
-    this.#systemOffset = offset
-    if (Math.abs(change) > JUMP_THRESHOLD_MS) {
-      this.#followsSystemFromMs = Math.max(this.#followsSystemFromMs, elapsedMs + this.#jumpDelayMs)
-      // If the bounds are apart, the clock has followed an earlier jump, and this one may reverse it.
-      if (this.#maxOffset - this.#minOffset < JUMP_THRESHOLD_MS) this.#offsetBeforeJump = this.#maxOffset
-      else if (Math.abs(offset - this.#offsetBeforeJump) < JUMP_THRESHOLD_MS) this.#reset(offset)
-      this.#sources.onJump(change)
-    } else {
-      // A small change is normal clock drift, so apply it to both bounds.
-      this.#maxOffset += change
-      this.#minOffset += change
-    }
-
-    if (elapsedMs >= this.#followsSystemFromMs) {
-      const decay = (elapsedMs - Math.max(this.#readAtMs, this.#followsSystemFromMs)) * DECAY_RATE
-      this.#maxOffset = Math.max(offset, this.#maxOffset - decay)
-      this.#minOffset = Math.min(offset, this.#minOffset + decay)
-    }
-    this.#readAtMs = elapsedMs
-    return elapsedMs
+  /** Like `correct`, but the old time may have been the right one, so a jump ahead adds to the uncertainty. */
+  followJump(byMs: number): void {
+    this.correct(byMs)
+    this.#uncertainUntilMs = this.#sources.elapsedMs() + (this.uncertaintyMs() + byMs) * UNCERTAINTY_DECAY
   }
 }

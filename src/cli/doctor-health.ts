@@ -7,7 +7,7 @@ import { systemRuntime } from '../platform/system-runtime.ts'
 import { listServers } from './api/http.ts'
 import { chooseTarget } from './api/target.ts'
 
-/** Every move between two servers shifts their skew from one player's clock to the other's. */
+/** A clock that NTP keeps in sync is never this far off. */
 const WARN_FROM_SKEW_MS = 500
 
 export async function findUnhealthyServers(
@@ -36,8 +36,14 @@ export async function* checkClocks(
   { serverRegistry }: OpenedStore,
   leases: readonly ServerLease[],
 ): AsyncGenerator<Finding> {
-  for (const { descriptor, clockSkewMs = 0 } of leases)
-    yield* describeSkew(`${descriptor.region} at ${descriptor.baseUrl}`, clockSkewMs)
+  for (const { descriptor, clockSkewMs = 0, clockUncertaintyMs = 0 } of leases) {
+    const server = `${descriptor.region} at ${descriptor.baseUrl}`
+    yield* describeSkew(server, clockSkewMs)
+
+    const minutes = Math.floor(clockUncertaintyMs / 60_000)
+    const message = `${server} expires data ${minutes} min late, because all clocks have jumped ahead`
+    if (minutes > 0) yield { severity: 'error', message, remedy: 'if the clocks are right, restart the server' }
+  }
 
   const runtime = systemRuntime()
   const store = await readStoreClock(serverRegistry, runtime)

@@ -30,15 +30,11 @@ interface SystemRuntimeOptions {
 }
 
 /** The production runtime, backed by the system clock, real timers and a random seed. */
-export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOptions = {}): Runtime {
+export function systemRuntime({ log, onClockJump: onJump }: SystemRuntimeOptions = {}): Runtime {
   const seed = randomBytes(6).readUIntBE(0, 6)
   const streams = new Map<string, RandomStream>()
   const monotonicNowMs = () => performance.now()
-  const clock = new SteadyClock({
-    wallMs: () => Date.now(),
-    elapsedMs: createElapsedClock(),
-    onJump: onClockJump,
-  })
+  const clock = new SteadyClock({ wallMs: () => Date.now(), elapsedMs: createElapsedClock(), onJump })
   return {
     wallNowMs: () => clock.nowMs(),
     clockUncertaintyMs: () => clock.uncertaintyMs(),

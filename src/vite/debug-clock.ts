@@ -8,7 +8,7 @@ const MAX_GAP_MS = 2 * TICK_MS
 
 /**
  * Makes monotonic time stand still at a breakpoint, so that no request or task times out. Wall time goes on,
- * so the matches see an outage, which stops their clocks until the players have had time to reconnect.
+ * so sessions and matches see an outage, which pauses them until the players have had time to reconnect.
  */
 export function stopTimersAtBreakpoints(): void {
   let readAtMs = performance.now()
@@ -32,11 +32,6 @@ export function stopTimersAtBreakpoints(): void {
   }
 
   setInterval(monotonicNowMs, TICK_MS).unref()
-  // The store delays every expiry by the clock's uncertainty, so no session expires at a breakpoint.
-  devHooks.storeRuntime = (runtime) => ({
-    ...runtime,
-    clockUncertaintyMs: () => runtime.clockUncertaintyMs() + Math.ceil(performance.now() - monotonicNowMs()),
-  })
   devHooks.timers = {
     monotonicNowMs,
     sleep: (ms, signal) => sleep(setTimer, ms, signal),

@@ -20,7 +20,7 @@ export function manualRuntime(seed = 1): ManualRuntime {
   const simProcess = new SimProcess('test', scheduler)
   const advance = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
   return {
-    runtime: simRuntime({ scheduler, seed, simProcess, clock, jumpDelayMs: 0 }),
+    runtime: simRuntime({ scheduler, seed, simProcess, clock, followsJumps: true }),
     advance,
     async freeze(ms) {
       await advance(0)

@@ -111,7 +111,7 @@ export function memoryMatchmaking(
       ...memoryMatchPorts(),
       region: 'eu',
       storeLimit: IDLE_STORE_LIMIT,
-      health: { problem: undefined, busySinceMs: undefined },
+      health: { problem: undefined, measured: {}, clock: {} },
       findRegion: async () => undefined,
       reportDiscard: failOnDiscard,
       runtime,

@@ -9,7 +9,6 @@ interface DevHooks {
   onQueueFile?: (path: string, queues: Queues) => void
   onListening?: (port: number, close: () => Promise<void>) => void
   timers?: Pick<Runtime, 'monotonicNowMs' | 'sleep' | 'deadline'>
-  storeRuntime?: (runtime: Runtime) => Runtime
 }
 
 /** `gamemesh/vite` sets these hooks before a project's `server.ts` runs, so that file needs no code for development. */

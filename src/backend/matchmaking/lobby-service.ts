@@ -249,7 +249,7 @@ export class LobbyService {
   async #openRematch(attempt: Attempt, endedMatchId: string, userId: string, queue: Queue): Promise<Match> {
     const { ended } = checkInvitation(await attempt.readMatch(endedMatchId), endedMatchId, userId)
     const lobby = await attempt.readMatch(rematchId(endedMatchId))
-    return lobby ?? attempt.writeMatch(undefined, createRematchLobby(ended, queue, attempt.expiryNowMs()))
+    return lobby ?? attempt.writeMatch(undefined, createRematchLobby(ended, queue, attempt.nowMs()))
   }
 
   /** The write that seats the last player also starts the match, so a crash cannot leave a full lobby waiting. */

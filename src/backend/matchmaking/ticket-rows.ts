@@ -33,7 +33,7 @@ export class TicketRows {
       return this.write(attempt, ticket, closeTicket(ticketState(ticket, undefined), 'timed_out'))
 
     const state = ticketState(ticket, match)
-    const nowMs = attempt.expiryNowMs()
+    const nowMs = attempt.nowMs()
     if (attempt.level === 'local' && hasOutlivedMatch(state, nowMs)) attempt.restart()
 
     const reason = reasonToClose(state, nowMs)
@@ -81,7 +81,7 @@ async function readMatch(attempt: Attempt, matchId: string): Promise<Match | 'ex
   try {
     return await attempt.readMatch(matchId)
   } catch (error) {
-    const hasExpired = error instanceof UnsupportedRowError && attempt.expiryNowMs() >= error.expiresAtMs
+    const hasExpired = error instanceof UnsupportedRowError && attempt.nowMs() >= error.expiresAtMs
     if (!hasExpired) throw error
     // A newer server may have postponed the expiry.
     return attempt.level === 'serial' ? 'expired' : attempt.restart()

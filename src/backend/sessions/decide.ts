@@ -10,8 +10,8 @@ import {
 
 /**
  * The session state machine, as pure functions. A store loads the current state, calls a `decide*` function,
- * and writes the result atomically. Expiry is checked against `expiryNowMs`, which is the command's time
- * minus an allowance for clock skew.
+ * and writes the result atomically. Expiry is checked against `expiryNowMs`, which is the command's time,
+ * or 0 while expiry is paused.
  */
 
 /** A request to start a session. */

@@ -2,39 +2,45 @@ import type { Runtime } from '../../base/runtime-port.ts'
 
 /** A starting server cannot know whether the store has just been down, so it assumes an outage of this length. */
 const ASSUMED_OUTAGE_MS = 30_000
+/** A longer gap between two renewals means that the machine was suspended, or that the cluster's time has jumped. */
+const MAX_GAP_MS = 6_000
 
 /**
  * Keeps an outage of the store from counting against the session TTL. Keep-alives cannot be saved during an outage, so
- * a connected player's session looks abandoned. Expiry therefore pauses while this server's lease renewals fail, and
- * afterward for as long as they failed, up to one TTL.
+ * a connected player's session looks abandoned. Expiry therefore pauses while this server's lease renewals fail or stop,
+ * and afterward for just as long, up to one TTL.
  */
 export class ExpiryPause {
   readonly #ttlMs: number
   readonly #runtime: Runtime
   #renewedAtMs: number
-  #endsAtMs: number
+  #remainingMs: number
   #isFailing = false
 
   constructor(ttlMs: number, runtime: Runtime) {
     this.#ttlMs = ttlMs
     this.#runtime = runtime
-    this.#renewedAtMs = runtime.monotonicNowMs()
-    this.#endsAtMs = this.#renewedAtMs + Math.min(ttlMs, ASSUMED_OUTAGE_MS)
+    this.#renewedAtMs = runtime.wallNowMs()
+    this.#remainingMs = Math.min(ttlMs, ASSUMED_OUTAGE_MS)
   }
 
   get isActive(): boolean {
-    return this.#isFailing || this.#runtime.monotonicNowMs() < this.#endsAtMs
+    const gapMs = this.#gapMs
+    return this.#isFailing || gapMs > MAX_GAP_MS || gapMs < this.#remainingMs
   }
 
   recordRenewal(hasSucceeded: boolean): void {
-    const nowMs = this.#runtime.monotonicNowMs()
-    if (hasSucceeded && this.#isFailing) {
-      const outageMs = nowMs - this.#renewedAtMs
-      // If this outage interrupted an earlier pause, players still need the rest of that pause.
-      const remainingMs = Math.max(0, this.#endsAtMs - this.#renewedAtMs)
-      this.#endsAtMs = nowMs + Math.min(this.#ttlMs, outageMs + remainingMs)
+    if (hasSucceeded) {
+      // If an outage interrupted an earlier pause, players still need the rest of that pause.
+      const changeMs = this.#isFailing || this.#gapMs > MAX_GAP_MS ? this.#gapMs : -this.#gapMs
+      this.#remainingMs = Math.max(0, Math.min(this.#ttlMs, this.#remainingMs + changeMs))
+      this.#renewedAtMs = this.#runtime.wallNowMs()
     }
-    if (hasSucceeded) this.#renewedAtMs = nowMs
     this.#isFailing = !hasSucceeded
+  }
+
+  /** Uses wall time, because the monotonic clock stands still while a machine is suspended. */
+  get #gapMs(): number {
+    return Math.abs(this.#runtime.wallNowMs() - this.#renewedAtMs)
   }
 }

@@ -63,7 +63,7 @@ export async function openServices(
   }
   const wait = runtime.deadline(config.storageWaitMs)
   lifecycle.opened('startup timer', () => wait.dispose())
-  const store = await openStore(config, devHooks.storeRuntime?.(runtime) ?? runtime, storeEvents, log, {
+  const store = await openStore(config, runtime, storeEvents, log, {
     connectTimeoutMs: config.storageWaitMs,
     waitUntil: signal ? AbortSignal.any([signal, wait.signal]) : wait.signal,
   })

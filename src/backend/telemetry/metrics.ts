@@ -34,7 +34,7 @@ export interface GaugeSources {
   readonly feedsByClient: () => ReadonlyMap<ClientLabel, number>
   readonly storeLimit: Pick<StoreLimit, 'current' | 'inFlight' | 'count'>
   readonly canRenewLease: () => boolean
-  readonly health: Pick<ServerHealth, 'problem'>
+  readonly health: Pick<ServerHealth, 'problem' | 'clock'>
   readonly regionAvailability: () => ReadonlyMap<string, boolean>
   /** The number of regions with an available server. Absent on a regional server. */
   readonly regionsAlive?: () => number
@@ -131,6 +131,8 @@ export function createMetrics(
       gauges('unhealthy', 'Whether this server is unhealthy (1) or not (0), by reason.', 'reason', () =>
         Object.keys(HEALTH_PROBLEMS).map((reason) => [reason, Number(reason === health.problem)] as const),
       )
+      const skewSeconds = () => (health.clock.leaseFields.clockSkewMs ?? 0) / 1_000
+      gauge('clock_skew_seconds', "How far this machine's clock is ahead of the store's.", skewSeconds)
       gauge('store_limit', 'The adaptive limit on concurrent store calls.', () => storeLimit.current)
       gauge('store_calls_in_flight', 'Store calls that are in flight.', () => storeLimit.inFlight)
       gauges(

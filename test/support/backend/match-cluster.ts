@@ -70,7 +70,8 @@ export function createCluster(
     /** The number of direct messages with match rows that are lost next. */
     lostMessages: 0,
     problem: undefined as HealthProblem | undefined,
-    busySinceMs: undefined,
+    measured: {},
+    clock: {},
     isMainAlive: true,
   }
   const member = (name: 'main' | 'regional', self: string): MeshMember => ({

@@ -31,6 +31,8 @@ const IDLE_SAVE_INTERVAL_MS = 60_000
 const FIRST_LOOKBACK_MS = 24 * 3_600_000
 /** A shard whose cursor is in the future restarts this far in the past. */
 const RESET_LOOKBACK_MS = 3_600_000
+/** It first checks the reminders up to this far beyond that cursor, which would otherwise be late by the size of the jump. */
+const RESET_LOOKAHEAD_MS = 48 * 3_600_000
 /** How long a reminder waits for a newer server or a fix, if this version cannot handle its match. The match's TTL ends the retries. */
 const POSTPONE_MS = 2 * 60_000
 
@@ -65,7 +67,7 @@ export class ReminderSweep {
 
   /** How far this server's slowest shard is behind the clock. */
   get delayMs(): number {
-    return Math.max(0, this.#nowMs() - Math.min(...this.#checkedUntilMs.values()))
+    return Math.max(0, this.#deps.runtime.wallNowMs() - Math.min(...this.#checkedUntilMs.values()))
   }
 
   async #followWhileAssigned(shard: string): Promise<void> {
@@ -82,15 +84,15 @@ export class ReminderSweep {
     let saved = await background.withTimeout('normal', (deadline) =>
       store.read('match_cursors', shard, 'serial', deadline),
     )
-    const nowMs = this.#nowMs()
-    // A cursor in the future was saved by a server whose clock was wrong.
-    const isValid =
-      saved !== undefined && isReminderKey(saved.data) && parseReminder(saved.data).dueAtMs <= nowMs
-    const lookbackMs = saved ? RESET_LOOKBACK_MS : FIRST_LOOKBACK_MS
-    let cursor = saved && isValid ? saved.data : reminderKey(Math.max(0, nowMs - lookbackMs))
+    let cursor = saved?.data ?? this.#keyBefore(FIRST_LOOKBACK_MS)
     while (isAssigned(shard) && !background.stopped.aborted) {
+      // The cursor is in the future if the time has been set back.
+      if (!isReminderKey(cursor) || cursor > this.#keyBefore(0)) {
+        if (isReminderKey(cursor)) await this.#checkAhead(shard, cursor)
+        cursor = this.#keyBefore(RESET_LOOKBACK_MS)
+      }
       this.#checkedUntilMs.set(shard, parseReminder(cursor).dueAtMs)
-      const end = reminderKey(Math.max(0, this.#nowMs() - LAG_MS))
+      const end = this.#keyBefore(LAG_MS)
       const { due, next } = await this.#readPage(shard, cursor, end)
       if (!(await this.#checkAll(shard, due))) return
       cursor = next
@@ -105,6 +107,15 @@ export class ReminderSweep {
         saved = row
       }
       if (cursor >= end) await this.#pause()
+    }
+  }
+
+  async #checkAhead(shard: string, start: string): Promise<void> {
+    const end = reminderKey(parseReminder(start).dueAtMs + RESET_LOOKAHEAD_MS)
+    for (let cursor = start; cursor < end && !this.#deps.background.stopped.aborted; ) {
+      const { due, next } = await this.#readPage(shard, cursor, end)
+      await this.#checkAll(shard, due)
+      cursor = next
     }
   }
 
@@ -154,7 +165,7 @@ export class ReminderSweep {
         })
       else if (!(error instanceof UnsupportedRowError)) throw error
 
-      const dueAtMs = this.#nowMs() + jittered(runtime.random('reminders'), POSTPONE_MS, 0.5)
+      const dueAtMs = runtime.wallNowMs() + jittered(runtime.random('reminders'), POSTPONE_MS, 0.5)
       await background.withTimeout('low', (deadline) =>
         addToShard(store, shard, { ...reminder, dueAtMs }, deadline),
       )
@@ -185,8 +196,7 @@ export class ReminderSweep {
     return !background.stopped.aborted
   }
 
-  /** A clock jump must not carry the cursor past reminders that have not been written yet. */
-  #nowMs(): number {
-    return this.#deps.runtime.wallNowMs() - this.#deps.runtime.clockUncertaintyMs()
+  #keyBefore(ms: number): string {
+    return reminderKey(Math.max(0, this.#deps.runtime.wallNowMs() - ms))
   }
 }

@@ -38,8 +38,9 @@ export function remainingGraceMs({ runId, clock, runtime }: CatchUpDeps, match: 
   return delayMs > 0 ? 0 : Math.max(0, delayMs + TIMER_GRACE_MS)
 }
 
-/** Only the expiry allows for the clock's uncertainty. If timers did, a clock jump would stall them for minutes. */
+/** A match without a clock cannot pause for a jump of the cluster's time, so it expires by the old time. */
 function expire({ clock, runtime }: CatchUpDeps, match: Match, atMs: number): Match {
   if (!clock.ensureCurrent(match)) return match
-  return expireMatch(clock.settleIfUrgent(match, atMs), atMs - runtime.clockUncertaintyMs())
+  const delayMs = isRunningWithRules(match) ? 0 : runtime.clockUncertaintyMs()
+  return expireMatch(clock.settleIfUrgent(match, atMs), atMs - delayMs)
 }

@@ -73,6 +73,8 @@ const storedLease = z.object({
   clockSkewMs: z.number().exactOptional(),
   /** The same for the time that the server uses. Absent unless the store or another server has confirmed that time. */
   timeSkewMs: z.number().exactOptional(),
+  /** How late the server deletes expired data, because the cluster's time has jumped ahead. */
+  clockUncertaintyMs: z.number().exactOptional(),
 })
 
 /** A server's entry in the registry. Each server writes only its own lease. */

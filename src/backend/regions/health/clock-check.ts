@@ -1,7 +1,13 @@
+import type { Logger } from '../../../base/logger-port.ts'
 import { type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
 import type { RegistryContent, ServerLease, ServerRegistry } from '../discovery/server-registry.ts'
+import type { Outage } from '../outages/outages.ts'
 
 export const MAX_CLOCK_SKEW_MS = 5_000
+/** A smaller skew shrinks by this much per check, so that players hardly notice. */
+const SLEW_MS = 200
+/** All clocks must agree for this long. Servers begin to count a few seconds apart, so matches pause for the second half. */
+const CONFIRMATION_MS = 20_000
 /** Enough to outvote one node. */
 const COMPARED_NODES = 3
 const READ_TIMEOUT_MS = 2_000
@@ -64,10 +70,7 @@ export function isSkewed(skew = 0): boolean {
   return Math.abs(skew) > MAX_CLOCK_SKEW_MS
 }
 
-/**
- * Gives a starting server the time of the running servers, or else the store's, if its own clock is far from that.
- * Call this before anything uses the time.
- */
+/** Gives a starting server the time of the running servers, or else the store's. Call this before anything uses the time. */
 export function setInitialTime(
   runtime: Runtime,
   store: ClockReading,
@@ -76,87 +79,105 @@ export function setInitialTime(
   const leases = servers.toSorted((a, b) => b.renewedAt - a.renewedAt)
   const peer = leases.find(({ timeSkewMs, descriptor }) => timeSkewMs !== undefined && !descriptor.draining)
   const leadMs = store.leadMs + (peer?.timeSkewMs ?? 0)
-  const isOwnClockConfirmed = store.isConfirmed && !isSkewed(store.leadMs)
-  if (!isSkewed(leadMs) || isOwnClockConfirmed) return
+  if (Math.abs(leadMs) <= store.errorMs + SLEW_MS) return
 
   // A single node can be wrong too, so the last lease renewal breaks the tie. A new cluster has only its first lease.
   const ageMs = runtime.wallNowMs() - ((peer ?? lastRenewal ?? leases[0])?.renewedAt ?? runtime.wallNowMs())
-  if (store.isConfirmed || Math.abs(ageMs + leadMs) < Math.abs(ageMs)) runtime.clock.correct(leadMs)
+  const isCloser = Math.abs(ageMs + leadMs) < Math.abs(ageMs)
+  if (store.isConfirmed || !isSkewed(leadMs) || isCloser) runtime.clock.correct(leadMs)
+}
+
+export interface ClockCheckDeps {
+  readonly registry: StoreClocks
+  readonly runtime: Runtime
+  readonly log: Logger
 }
 
 /**
- * Keeps this server's time right. The time is what `wallNowMs` returns, and it differs from the system clock after a jump.
- * A running server changes its time only if the store and the other servers agree.
+ * Keeps `wallNowMs` on the cluster's time, which is the store's clock. If that clock jumps, the servers keep the old time
+ * until all of their system clocks agree with it. They then follow, and treat the jump like an outage.
  */
 export class ClockCheck {
-  leaseFields: Pick<ServerLease, 'clockSkewMs' | 'timeSkewMs'> = {}
-  /** The most by which this server's time can differ from the store's. */
-  timeErrorMs = 0
-  readonly #clocks: StoreClocks
-  readonly #runtime: Runtime
-  /** True once the store or a peer has shown the same time. Only such a time is passed on to new servers. */
-  #isTimeVerified = false
-  #isAnyPeerSkewed = false
-  #checkedLeadMs: number | undefined
+  leaseFields: Pick<ServerLease, 'clockSkewMs' | 'timeSkewMs' | 'clockUncertaintyMs'> = {}
+  /** The pause around the last jump. It spans both times, because a peer that follows first writes with the new one. */
+  pause: Outage | undefined
+  readonly #deps: ClockCheckDeps
+  #agreedSinceMs: number | undefined
+  #checkedLeadMs = Infinity
 
-  constructor(clocks: StoreClocks, runtime: Runtime) {
-    this.#clocks = clocks
-    this.#runtime = runtime
+  constructor(deps: ClockCheckDeps) {
+    this.#deps = deps
   }
 
-  get isSystemSkewed(): boolean {
-    return isSkewed(this.leaseFields.clockSkewMs)
+  get isAboutToJump(): boolean {
+    return this.#agreedSinceMs !== undefined
   }
 
   /** True from a forward jump until the next check. The jump can be right, because a paused virtual machine loses time. */
   get hasUncheckedJump(): boolean {
-    return this.#runtime.clock.systemLeadMs() - (this.#checkedLeadMs ?? Infinity) > MAX_CLOCK_SKEW_MS
+    return this.#deps.runtime.clock.systemLeadMs() - this.#checkedLeadMs > MAX_CLOCK_SKEW_MS
   }
 
-  /** Takes the leases that were just renewed, and returns those that show this server's system clock to be wrong. */
-  async run(peers: readonly ServerLease[]): Promise<ServerLease[]> {
-    const { clock } = this.#runtime
-    const startedAtMs = this.#runtime.wallNowMs()
-    const store = await readStoreClock(this.#clocks, this.#runtime)
-    if (!store) clock.distrustSystem()
-
-    const opposed = store ? this.#compare(store, startedAtMs + store.leadMs, peers) : []
-    this.#checkedLeadMs = clock.systemLeadMs()
-    return opposed
+  /** Takes the other servers' leases, and those of them that were just renewed. */
+  async run(peers: readonly ServerLease[], renewed: readonly ServerLease[]): Promise<void> {
+    const { registry, runtime } = this.#deps
+    const store = await readStoreClock(registry, runtime)
+    if (store) {
+      const clockSkewMs = skewMs(runtime.clock.systemLeadMs(), store)
+      const allAgree = [{ clockSkewMs }, ...peers].every((lease) => !isSkewed(lease.clockSkewMs ?? Infinity))
+      const timeSkewMs = this.#follow(store, allAgree, renewed)
+      this.#publish(clockSkewMs, timeSkewMs, renewed)
+    }
+    this.#checkedLeadMs = runtime.clock.systemLeadMs()
   }
 
-  #compare(store: ClockReading, storeNowMs: number, peers: readonly ServerLease[]): ServerLease[] {
-    const { clock } = this.#runtime
-    const clockSkewMs = skewMs(clock.systemLeadMs(), store)
-    let timeSkewMs = skewMs(0, store)
-
-    // The store's clock may have jumped since a peer measured it, so the lease's time must also be nearer to the store's than to ours.
-    const sidingWithStore = (skew: number) =>
-      peers.filter(
-        (peer) =>
-          !isSkewed(peer.timeSkewMs ?? Infinity) &&
-          Math.abs(peer.renewedAt - storeNowMs) < Math.abs(skew) / 2,
-      )
-
-    this.timeErrorMs = Math.max(Math.abs(timeSkewMs), this.#runtime.clockUncertaintyMs())
-    if (isSkewed(this.timeErrorMs) && sidingWithStore(this.timeErrorMs).length > 0) {
-      clock.correct(store.leadMs)
-      this.timeErrorMs = timeSkewMs = 0
+  /** Moves this server's time toward the store's clock, and returns the skew that remains. */
+  #follow(store: ClockReading, allAgree: boolean, renewed: readonly ServerLease[]): number {
+    const { runtime, log } = this.#deps
+    const skew = skewMs(0, store)
+    if (!isSkewed(skew)) {
+      this.#agreedSinceMs = undefined
+      if (Math.abs(skew) > SLEW_MS) runtime.clock.correct(-Math.sign(skew) * SLEW_MS)
+      return skew
     }
 
-    // The store can share this machine's clock, so the peers must also agree. A peer's objection outlasts its restart.
-    if (peers.length > 0) this.#isAnyPeerSkewed = peers.some((peer) => isSkewed(peer.clockSkewMs))
-    const isSystemCloser = !isSkewed(clockSkewMs) && Math.abs(clockSkewMs) <= this.timeErrorMs
-    if (isSystemCloser && !this.#isAnyPeerSkewed) clock.trustSystem()
-    else clock.distrustSystem()
+    // The store's clock may have jumped since a peer measured it, so the lease's time must also be nearer to the store's than to ours.
+    const storeNowMs = runtime.wallNowMs() + store.leadMs
+    const hasPeerFollowed = renewed.some(
+      ({ timeSkewMs = Infinity, renewedAt }) =>
+        !isSkewed(timeSkewMs) && Math.abs(renewedAt - storeNowMs) < Math.abs(skew) / 2,
+    )
+    const agreedForMs = runtime.monotonicNowMs() - (this.#agreedSinceMs ?? Infinity)
+    const follows = hasPeerFollowed || (allAgree && agreedForMs >= CONFIRMATION_MS)
+    const pausedMs = agreedForMs - CONFIRMATION_MS / 2
+    if (pausedMs >= 0 || (follows && this.isAboutToJump)) {
+      const startMs = Math.min(runtime.wallNowMs(), storeNowMs) - Math.max(0, pausedMs)
+      this.pause = { startMs: Math.floor(startMs), endMs: Math.floor(follows ? storeNowMs : runtime.wallNowMs()) }
+    }
 
-    this.#isTimeVerified ||=
-      !isSkewed(timeSkewMs) || peers.some((peer) => !isSkewed((peer.timeSkewMs ?? Infinity) - timeSkewMs))
-    const isCertain = this.#isTimeVerified && !isSkewed(this.#runtime.clockUncertaintyMs())
-    this.leaseFields = { clockSkewMs, ...(isCertain && { timeSkewMs }) }
+    if (follows) {
+      if (this.isAboutToJump) runtime.clock.followJump(store.leadMs)
+      else runtime.clock.correct(store.leadMs)
+      log.warn("this server has set its time to the store's clock", { change_ms: -skew })
+    }
+    this.#agreedSinceMs = allAgree && !follows ? (this.#agreedSinceMs ?? runtime.monotonicNowMs()) : undefined
+    return follows ? 0 : skew
+  }
 
-    return isSkewed(clockSkewMs)
-      ? sidingWithStore(clockSkewMs).filter((peer) => !isSkewed(peer.clockSkewMs))
-      : []
+  #publish(clockSkewMs: number, timeSkewMs: number, renewed: readonly ServerLease[]): void {
+    const { runtime, log } = this.#deps
+    if (isSkewed(clockSkewMs) && !isSkewed(this.leaseFields.clockSkewMs))
+      log.warn("this machine's clock differs from the store's; the server keeps using the cluster's time", {
+        skew_ms: clockSkewMs,
+        remedy: "synchronize both clocks with NTP; run 'gamemesh doctor' to compare all of them",
+      })
+
+    // New servers take over this server's time only if the store or a peer has once shown the same.
+    const isVerified =
+      'timeSkewMs' in this.leaseFields ||
+      !isSkewed(timeSkewMs) ||
+      renewed.some((peer) => !isSkewed((peer.timeSkewMs ?? Infinity) - timeSkewMs))
+    const clockUncertaintyMs = runtime.clockUncertaintyMs()
+    this.leaseFields = { clockSkewMs, clockUncertaintyMs, ...(isVerified && { timeSkewMs }) }
   }
 }

@@ -14,10 +14,6 @@ export const HEALTH_PROBLEMS = {
     description: 'it cannot reach the other servers',
     remedy: 'open the port of MESH_ADDRESS between the servers, in both directions',
   },
-  clock: {
-    description: 'its clock is more than 5 seconds off',
-    remedy: "synchronize the machine's clock with NTP",
-  },
 }
 
 /** A newer server can report a problem that this version does not know. */

@@ -82,29 +82,26 @@ interface SimRuntimeDeps {
   readonly seed: number
   readonly simProcess: SimProcess
   readonly clock: SimClock
-  /** How long the runtime ignores a jump of the clock. */
-  readonly jumpDelayMs?: number
+  /** Makes the runtime follow a jump of the clock at once. A server's runtime leaves that to its clock check. */
+  readonly followsJumps?: boolean
 }
 
 /**
  * Creates a process's runtime. The runtime uses virtual time, and derives its randomness from the seed and the process
  * ID.
  */
-export function simRuntime({ scheduler, seed, simProcess, clock, jumpDelayMs }: SimRuntimeDeps): Runtime {
+export function simRuntime({ scheduler, seed, simProcess, clock, followsJumps }: SimRuntimeDeps): Runtime {
   const streams = new Map<string, RandomStream>()
   const random = (name: string) => {
     const stream = streams.get(name) ?? seededStream(seed, `${simProcess.id}/${name}`)
     streams.set(name, stream)
     return stream
   }
-  const steady = new SteadyClock(
-    {
-      wallMs: () => clock.wallMs(),
-      elapsedMs: () => scheduler.nowMs,
-      onJump: () => {},
-    },
-    jumpDelayMs,
-  )
+  const steady = new SteadyClock({
+    wallMs: () => clock.wallMs(),
+    elapsedMs: () => scheduler.nowMs,
+    onJump: followsJumps ? undefined : () => {},
+  })
   return {
     wallNowMs: () => steady.nowMs(),
     clockUncertaintyMs: () => steady.uncertaintyMs(),

@@ -6,7 +6,7 @@ import { IDLE_STORE_LIMIT, NO_PEERS } from '#support/memory-matches.ts'
 const IDLE = {
   discovery: NO_PEERS,
   storeLimit: IDLE_STORE_LIMIT,
-  health: { busySinceMs: undefined },
+  health: { measured: {}, clock: {} },
   outageMonitor: { restartedAtMs: -Infinity },
 }
 
@@ -15,17 +15,17 @@ describe('a busy server', () => {
   async function surgesAfter(event: string, isBusyAt: (second: number) => boolean): Promise<number[][]> {
     const { runtime, advance } = manualRuntime()
     const atMs = runtime.wallNowMs()
-    const health = { busySinceMs: undefined as number | undefined }
+    const measured = { busySinceMs: undefined as number | undefined }
     const outageMonitor = { restartedAtMs: event === 'restart' ? atMs : -Infinity }
-    const peers = new PeerMonitor({ ...IDLE, health, outageMonitor, runtime })
+    const peers = new PeerMonitor({ ...IDLE, health: { measured, clock: {} }, outageMonitor, runtime })
     for (let second = 0; second < 120; second += 2) {
-      health.busySinceMs = isBusyAt(second) ? (health.busySinceMs ?? runtime.wallNowMs()) : undefined
+      measured.busySinceMs = isBusyAt(second) ? (measured.busySinceMs ?? runtime.wallNowMs()) : undefined
       peers.recordRenewals(
         event === 'failure' ? [{ runId: 'crashed', renewedAt: atMs, isShedding: false }] : [],
       )
       await advance(2_000)
     }
-    return peers.surges.map(({ startMs, endMs }) => [(startMs - atMs) / 1_000, (endMs - atMs) / 1_000])
+    return peers.pauses.map(({ startMs, endMs }) => [(startMs - atMs) / 1_000, (endMs - atMs) / 1_000])
   }
 
   describe.each(['restart', 'failure'])('after a %s', (event) => {
@@ -52,7 +52,7 @@ it('[MATCH-427] a server in a crash loop does not let overload stop the clocks f
     peers.recordRenewals([{ runId, renewedAt: runtime.wallNowMs(), isShedding: true }])
     await advance(2_000)
   }
-  expect(peers.surges.map(({ startMs, endMs }) => endMs - startMs)).toEqual([60_000])
+  expect(peers.pauses.map(({ startMs, endMs }) => endMs - startMs)).toEqual([60_000])
 })
 
 it('[MATCH-427] a surge ends even if a clock jump is reversed during it', async () => {
@@ -72,5 +72,5 @@ it('[MATCH-427] a surge ends even if a clock jump is reversed during it', async 
   peers.recordRenewals([lastRenewal])
 
   expect(peers.isSurging).toBe(false)
-  expect(peers.surges).toEqual([])
+  expect(peers.pauses).toEqual([])
 })

@@ -6,7 +6,7 @@ import { keepAliveLeadMs } from '../../../sessions/socket-keep-alive.ts'
 import { bucketFor } from '../sessions/active-list.ts'
 import type { Call } from '../connection/call.ts'
 import { derivedTimestampUs } from '../sessions/derived-rows.ts'
-import { MAX_CLOCK_SKEW_MS } from '../sessions/keep-alives.ts'
+import { EXPIRY_MARGIN_MS } from '../sessions/keep-alives.ts'
 import type { PlainWrite, TablePort } from '../sessions/table-port.ts'
 
 /** The maximum number of sessions per call to `delete`. Each call sends one conditional batch. */
@@ -58,7 +58,7 @@ export class SessionDeleter {
   constructor(tables: TablePort, { ttlMs }: SessionSettings, runtime: Runtime) {
     this.#tables = tables
     this.#runtime = runtime
-    this.#maxLeadMs = keepAliveLeadMs(ttlMs) + MAX_CLOCK_SKEW_MS
+    this.#maxLeadMs = keepAliveLeadMs(ttlMs) + EXPIRY_MARGIN_MS
   }
 
   /** Deletes each given session for which `shouldDelete` returns true. Returns the deleted sessions. */

@@ -6,8 +6,8 @@ import type { Session, SessionSettings } from '../../../sessions/session.ts'
 import { chunks, mapConcurrently, type Call } from '../connection/call.ts'
 import type { AuthorityRow, PlainWrite, TablePort } from './table-port.ts'
 
-/** The maximum clock skew allowed between two servers. */
-export const MAX_CLOCK_SKEW_MS = 10_000
+/** Allows for two servers whose times are off in opposite directions. */
+export const EXPIRY_MARGIN_MS = 10_000
 /**
  * The minimum TTL of a keep-alive row. The row must outlive its session, so that the session's end time can
  * still be computed if the sweep is late.
@@ -50,7 +50,7 @@ export class KeepAlives {
 
   /** A keep-alive that arrives within this time of the session's expiry must also set the `kept_by` marker. */
   get marginMs(): number {
-    return Math.min(MAX_CLOCK_SKEW_MS, this.#settings.ttlMs / 2)
+    return Math.min(EXPIRY_MARGIN_MS, this.#settings.ttlMs / 2)
   }
 
   /**
