@@ -68,6 +68,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} ({{ $labels.server_region }}) cannot renew its lease, so it is not ready'
 
+      - alert: GamemeshClockWrong
+        expr: abs(gamemesh_clock_skew_seconds) > 5
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The clocks of {{ $labels.instance }} ({{ $labels.server_region }}) and the store differ by {{ $value | humanizeDuration }}'
+
       # Counts slow queries too. The bucket bound is fractional, because Prometheus 2 and 3 format integer bounds differently (le="1.0").
       - alert: GamemeshStoreFailing
         expr: >-

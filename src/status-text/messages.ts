@@ -34,7 +34,6 @@ const PROBLEMS_RU: Readonly<Record<string, string>> = {
   store: 'он не может работать с хранилищем',
   slow: 'он работает слишком медленно',
   mesh: 'у него нет связи с другими серверами',
-  clock: 'его часы ошибаются больше чем на 5 секунд',
 } satisfies Record<HealthProblem, string>
 
 export const SUMMARY_EN: SummaryMessages = {

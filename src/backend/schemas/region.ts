@@ -202,7 +202,7 @@ const serverView = z
     draining: z.boolean().optional(),
     problem: z.string().optional().meta({
       description:
-        'Why the server is unhealthy: `store`, `slow`, `mesh` or `clock`. Absent if it is healthy.',
+        'Why the server is unhealthy: `store`, `slow` or `mesh`. Absent if it is healthy.',
     }),
     capacity: count.optional(),
     active_sessions: count.optional(),

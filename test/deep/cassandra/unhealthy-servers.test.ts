@@ -39,6 +39,9 @@ const becomesUnhealthy = (server: Address, reason: string) =>
     ),
   )
 
+const warnsAboutClock = (server: { log(): string }) =>
+  eventually('the server warns about its clock', () => server.log().includes("differs from the store's"))
+
 const doctorPrints = (line: RegExp) =>
   eventually(`doctor prints ${line.source}`, async () => line.test((await cluster.run(['doctor'])).stdout))
 
@@ -93,14 +96,9 @@ it('[HEALTH-3, HEALTH-4] a wrong clock decides no game, and leaves no trace once
     CLOCK_OFFSET_MS: String(HOUR_MS),
   })
   await eventually('eu gets a move', () => move(eu))
-  await becomesUnhealthy(eu, 'clock')
-  expect(await readPage(eu, '/ready')).toContain('unhealthy: its clock')
-  expect((await move(eu)).status).toBe(503)
+  await warnsAboutClock(eu)
   await doctorPrints(/^error +the clock of eu at \S+ is 3\d{3}\.\d s ahead of/m)
-  await eventually(
-    'main stops offering eu',
-    async () => !(await readPage(main, '/game/regions')).includes('"eu"'),
-  )
+  await matchStrangers(main, eu)
 
   await shiftClocks(eu, { wallMs: -HOUR_MS, monotonicMs: 0 })
   await waitForRegions(main.url, ['eu'])
@@ -108,6 +106,21 @@ it('[HEALTH-3, HEALTH-4] a wrong clock decides no game, and leaves no trace once
   expect(await sendWithRetries('GET', eu.url + path)).toMatchObject({ status: 'running' })
   await expectNoFutureWrites('servers', 'entry')
   await expectNoFutureWrites('match_reminders', 'value')
+})
+
+it('[HEALTH-5] both regions keep serving while their clocks drift away from those of main and the store', async () => {
+  const main = await cluster.addServer()
+  const regions = await Promise.all([cluster.addRegion(main, 'eu'), cluster.addRegion(main, 'us')])
+  for (const server of regions)
+    for (let step = 0; step < 10; step++) {
+      await shiftClocks(server, { wallMs: -650, monotonicMs: 0 })
+      // A request makes the server read its clock, so that the steps do not add up to a jump.
+      await sendWithRetries('GET', `${server.url}/game/regions`)
+    }
+
+  await Promise.all(regions.map(warnsAboutClock))
+  await matchStrangers(...regions)
+  for (const server of regions) expect(server.log()).not.toContain('is unhealthy')
 })
 
 it("[HEALTH-4] a server renews its lease, although the store's machine once wrote it in the future", async () => {

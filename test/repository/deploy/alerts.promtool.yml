@@ -92,10 +92,21 @@ tests:
           - { labels: '{alertname="GamemeshStoreFailing",server_region="eu"}', value: 1 }
       - { expr: *firing, eval_time: 25m, exp_samples: [] }
 
-  - name: a server in us has a wrong clock, and one in eu is slow only briefly
+  - name: the clock of a server in us is a minute behind
     input_series:
       - *main
-      - { series: 'gamemesh_unhealthy{server_region="us",instance="us-1",reason="clock"}', values: 1x10 0x10 }
+      - { series: 'gamemesh_clock_skew_seconds{server_region="us",instance="us-1"}', values: -60x10 0x10 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="GamemeshClockWrong",server_region="us",instance="us-1"}', value: 1 }
+      - { expr: *firing, eval_time: 15m, exp_samples: [] }
+
+  - name: a server in us has lost the store, and one in eu is slow only briefly
+    input_series:
+      - *main
+      - { series: 'gamemesh_unhealthy{server_region="us",instance="us-1",reason="store"}', values: 1x10 0x10 }
       - { series: 'gamemesh_unhealthy{server_region="eu",instance="eu-1",reason="slow"}', values: 0 1 0x20 }
     promql_expr_test:
       - expr: *firing

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { JUMP_DELAY_MS, SteadyClock } from '#src/base/steady-clock.ts'
+import { SteadyClock } from '#src/base/steady-clock.ts'
 
 const START_MS = Date.UTC(2026, 0, 1)
 const HOUR_MS = 3_600_000
@@ -46,70 +46,38 @@ describe('a steady clock', () => {
     expect(jumps).toEqual([])
   })
 
-  it.each([HOUR_MS, -HOUR_MS])(
-    '[SES-29] reports a jump of %d ms and adds it to the uncertainty once it has lasted',
-    (jumpMs) => {
-      const { clock, set, advance, jumps, trueMs, lowerBoundMs } = newClock()
-      set(jumpMs)
-      expect(clock.nowMs()).toBe(trueMs())
-      advance(JUMP_DELAY_MS)
-      expect(clock.nowMs()).toBe(Math.max(trueMs(), trueMs() + jumpMs))
-      expect(clock.uncertaintyMs()).toBe(HOUR_MS)
-      expect(lowerBoundMs()).toBe(Math.min(trueMs(), trueMs() + jumpMs))
-      expect(jumps).toEqual([jumpMs])
-    },
-  )
-
-  it.each([HOUR_MS, -HOUR_MS])(
-    '[SES-29] keeps the true time within its uncertainty bounds after a jump of %d ms',
-    (jumpMs) => {
-      const { clock, set, advance, trueMs, lowerBoundMs } = newClock()
-      set(jumpMs)
-      let lastMs = clock.nowMs()
-      for (let minutes = 0; minutes < 120; minutes++) {
-        advance(60_000)
-        const nowMs = clock.nowMs()
-        expect(nowMs).toBeGreaterThanOrEqual(lastMs)
-        expect(nowMs).toBeGreaterThanOrEqual(Math.min(trueMs(), trueMs() + jumpMs))
-        expect(lowerBoundMs()).toBeLessThanOrEqual(Math.max(trueMs(), trueMs() + jumpMs))
-        lastMs = nowMs
-      }
-    },
-  )
-
-  it('[SES-29] keeps advancing at 90% speed or more after a backward jump', () => {
-    const { clock, set, advance } = newClock()
-    const startMs = clock.nowMs()
-    set(-HOUR_MS)
-    for (let seconds = 1; seconds <= 600; seconds++) {
-      advance(1_000)
-      const passedMs = clock.nowMs() - startMs
-      expect(passedMs).toBeGreaterThanOrEqual(seconds * 900 - 1)
-      expect(passedMs).toBeLessThanOrEqual(seconds * 1_000)
-    }
+  it.each([HOUR_MS, -HOUR_MS])('[SES-29, HEALTH-4] only reports a jump of %d ms, and its reversal', (jumpMs) => {
+    const { clock, set, advance, jumps, trueMs } = newClock()
+    set(jumpMs)
+    advance(HOUR_MS)
+    expect([clock.nowMs(), clock.systemLeadMs()]).toEqual([trueMs(), jumpMs])
+    set(-jumpMs)
+    expect([clock.nowMs(), clock.systemLeadMs(), clock.uncertaintyMs()]).toEqual([trueMs(), 0, 0])
+    expect(jumps).toEqual([jumpMs, -jumpMs])
   })
 
-  it('[SES-29] clears the uncertainty after several hours without another jump', () => {
-    const { clock, set, advance, trueMs } = newClock()
-    set(HOUR_MS)
-    clock.nowMs()
-    for (let hours = 0; hours < 11; hours++) {
-      advance(HOUR_MS)
-      clock.nowMs()
-    }
-    expect(clock.uncertaintyMs()).toBe(0)
-    expect(clock.nowMs()).toBe(trueMs() + HOUR_MS)
-  })
-
-  it('[HEALTH-4] keeps no trace of a jump that is reversed', () => {
-    const { clock, set, advance, lowerBoundMs, trueMs } = newClock()
-    set(HOUR_MS)
+  it('[HEALTH-4] waits out a small correction instead of going backward', () => {
+    const { clock, advance, trueMs } = newClock()
+    const beforeMs = clock.nowMs()
+    clock.correct(-200)
+    expect(clock.nowMs()).toBe(beforeMs)
     advance(1_000)
+    expect(clock.nowMs()).toBe(trueMs() - 200)
+  })
+
+  it('[HEALTH-20] keeps the old time as a lower bound after following a jump ahead, and converges in ten hours', () => {
+    const { clock, advance, trueMs, lowerBoundMs } = newClock()
+    clock.followJump(HOUR_MS)
+    expect([clock.nowMs(), lowerBoundMs()]).toEqual([trueMs() + HOUR_MS, trueMs()])
+    advance(10 * HOUR_MS)
+    expect(clock.uncertaintyMs()).toBe(0)
+  })
+
+  it('[HEALTH-4] keeps no trace of a jump that it has followed in both directions', () => {
+    const { clock, lowerBoundMs, trueMs } = newClock()
+    clock.followJump(HOUR_MS)
     clock.nowMs()
-    set(-HOUR_MS)
-    for (const ms of [0, JUMP_DELAY_MS]) {
-      advance(ms)
-      expect([clock.nowMs(), lowerBoundMs()]).toEqual([trueMs(), trueMs()])
-    }
+    clock.followJump(-HOUR_MS)
+    expect([clock.nowMs(), lowerBoundMs()]).toEqual([trueMs(), trueMs()])
   })
 })

@@ -91,11 +91,14 @@ it('[MATCH-423, PLAYER-4, LIVE-2] a player has one live match, and keeps their t
   expect(scores().join()).toMatch(/^(20,)+30(,30)*$/)
 })
 
-it('[SES-29, SES-34] neither an outage of the store nor a clock jump expires a session', async () => {
+it('[SES-29, SES-34] neither an outage of the store, a suspension nor a clock jump expires a session', async () => {
   const main = await cluster.addServer({ SESSION_TTL_SECONDS: '3600', LOG_LEVEL: 'debug' })
   const statusOf = async (sessionId: string) => (await get(main, `sessions/${sessionId}`)).status
   const passTwoHours = () => shiftClocks(main, { wallMs: 2 * HOUR_MS, monotonicMs: 2 * HOUR_MS })
   const ann = await startSession(main, 'ann')
+
+  await passTwoHours()
+  expect(await statusOf(ann)).toBe('active')
 
   const holder = spawn(process.execPath, [LOCK_HOLDER, cluster.dataDir])
   await once(holder.stdout, 'data')
@@ -107,14 +110,19 @@ it('[SES-29, SES-34] neither an outage of the store nor a clock jump expires a s
   await sleep(3_000)
   expect(await statusOf(ann)).toBe('active')
 
-  await eventually('the same time without an outage expires the session', async () => {
-    await passTwoHours()
-    return (await statusOf(ann)) === 'expired'
-  })
-
-  const bob = await startSession(main, 'bob')
   await shiftClocks(main, { wallMs: 2 * HOUR_MS, monotonicMs: 0 })
-  expect(await statusOf(bob)).toBe('active')
+  expect(await statusOf(ann)).toBe('active')
+})
+
+it('[SES-34] after a suspension, only a session without a socket expires', async () => {
+  const main = await cluster.addServer({ SESSION_TTL_SECONDS: '6' })
+  const statusOf = async (sessionId: string) => (await get(main, `sessions/${sessionId}`)).status
+  const [ann, bob] = [await startSession(main, 'ann'), await startSession(main, 'bob')]
+  await new FeedClient(main.url, ann).next('session')
+
+  await shiftClocks(main, { wallMs: 15_000, monotonicMs: 15_000 })
+  await eventually("Bob's session expires", async () => (await statusOf(bob)) === 'expired')
+  expect(await statusOf(ann)).toBe('active')
 })
 
 it('[MATCH-958, MATCH-959] asynchronous timers and notifications survive a restart, and a long outage postpones a deadline', async () => {

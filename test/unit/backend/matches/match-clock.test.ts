@@ -102,16 +102,25 @@ describe('the match clock', () => {
   })
 
   it('[MATCH-201] extends the maximum duration by at most an hour, and ends the match in wall time', async () => {
-    const { outage, advance, setClock, runtime, match } = await startTurn({ maxDurationMs: 10_000 })
+    const { outage, advance, setClock, match } = await startTurn({ maxDurationMs: 10_000 })
     const { expiresAtMs } = await match.get()
     await outage(20_000)
     expect(await match.get()).toMatchObject({ status: 'running' })
     await advance(10_000)
     expect(await match.get()).toMatchObject({ status: 'running' })
 
-    jest.spyOn(runtime, 'clockUncertaintyMs').mockReturnValue(0)
     setClock(2 * HOUR_MS)
     expect(await match.get()).toMatchObject({ endReason: 'expired', endedAtMs: expiresAtMs + HOUR_MS })
+  })
+
+  it('[HEALTH-20] still omits an outage and fires its timer after the time has been set back', async () => {
+    const { outage, advance, setClock, events } = await startTurn()
+    setClock(-2 * HOUR_MS)
+    await advance(5_000)
+    await outage(20_000)
+    expect(await events()).not.toContain('timer')
+    await advance(25_000)
+    expect(await events()).toContain('timer')
   })
 
   it('[LOAD-500] adds no write to the first move after a pause in a queue with a webhook', async () => {

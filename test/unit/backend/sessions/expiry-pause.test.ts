@@ -3,11 +3,13 @@ import { ExpiryPause } from '#src/backend/sessions/expiry-pause.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 
 function createPause(ttlMs: number) {
-  const { runtime, advance } = manualRuntime()
+  const { runtime, advance, setClock } = manualRuntime()
   const pause = new ExpiryPause(ttlMs, runtime)
   const run = async (ms: number) => {
-    await advance(ms)
-    pause.recordRenewal(true)
+    for (let passedMs = 0; passedMs < ms; passedMs += 1_000) {
+      await advance(1_000)
+      pause.recordRenewal(true)
+    }
   }
   const fail = async (ms: number) => {
     pause.recordRenewal(false)
@@ -20,7 +22,7 @@ function createPause(ttlMs: number) {
     for (; pause.isActive; seconds++) await run(1_000)
     return seconds
   }
-  return { run, fail, remainingSeconds }
+  return { run, fail, setClock, remainingSeconds }
 }
 
 describe('the expiry pause', () => {
@@ -39,6 +41,14 @@ describe('the expiry pause', () => {
     await run(100_000)
     await fail(outageSeconds * 1_000)
     expect(await remainingSeconds()).toBe(expected)
+  })
+
+  it('[SES-34] begins as soon as a machine wakes up, although its monotonic clock stood still', async () => {
+    const { run, setClock, remainingSeconds } = createPause(60_000)
+    await run(100_000)
+    setClock(600_000)
+    // It takes a second to renew the lease.
+    expect(await remainingSeconds()).toBe(61)
   })
 
   it('[SES-34] is extended, not replaced, by a second outage', async () => {

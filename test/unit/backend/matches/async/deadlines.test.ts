@@ -399,8 +399,6 @@ describe('the cluster’s downtime', () => {
 
     await skipAndSweep(11 * MINUTE_MS)
     expect(await match.get(player('bob'))).toMatchObject(TIMED_OUT)
-    // The sweep follows the earlier of the two times.
-    await skipAndSweep(HOUR_MS)
     expect(await unattended.row()).toMatchObject(TIMED_OUT)
   })
 

@@ -102,7 +102,6 @@ const FAULTS: [problem: string, set: (server: Server, isOn: boolean) => unknown]
   ['store', ({ faults }, isOn) => (faults.call = isOn ? fail : async () => {})],
   ['slow', ({ faults, runtime }, isOn) => (faults.call = () => runtime.sleep(isOn ? 1_500 : 0))],
   ['mesh', ({ faults }, isOn) => (faults.isInMesh = !isOn)],
-  ['clock', ({ clock }, isOn) => clock.jump(isOn ? HOUR_MS : -HOUR_MS)],
 ]
 
 it("[HEALTH-4] a server corrects its wrong clock even if it starts right after the cluster's first lease", () => {
@@ -121,7 +120,7 @@ it('[MATCH-1400] a busy period continues after a short lull, but not after a lon
   const pass = async (isBusy: boolean, ms: number) => {
     a.faults.isBusy = isBusy
     await run(ms)
-    return a.health.busySinceMs
+    return a.health.measured.busySinceMs
   }
   const sinceMs = await pass(true, 3_000)
   expect(sinceMs).toBeDefined()
@@ -178,6 +177,31 @@ describe.each(FAULTS)('the problem "%s"', (problem, setFault) => {
     })
 })
 
+it('[HEALTH-1] a server that cannot reach the mesh stays out while one of its two peers restarts', async () => {
+  const { a, b, add, run } = await startPair()
+  const c = add()
+  a.faults.isInMesh = false
+  await run(20_000)
+
+  c.simProcess.kill()
+  b.faults.isInMesh = false
+  await run(30_000)
+  expect([a.health.problem, b.health.problem]).toEqual(['mesh', undefined])
+})
+
+it.each(['only a server', 'a server and the store'])(
+  '[HEALTH-5] servers stay healthy and within half a second of each other while a machine with %s drifts',
+  async (machine) => {
+    const { a, b, run, nodeErrorsMs } = await startPair()
+    for (let driftMs = 50; driftMs <= 20_000; driftMs += 50) {
+      a.clock.jump(50)
+      if (machine !== 'only a server') nodeErrorsMs[0] = driftMs
+      expect(await run(1_000)).toEqual([])
+      expect(Math.abs(a.errorMs() - b.errorMs())).toBeLessThan(500)
+    }
+  },
+)
+
 describe('the store', () => {
   it('[HEALTH-2] makes no server unhealthy if it fails for all, even if one notices the recovery late', async () => {
     const { a, b, run } = await startPair()
@@ -226,10 +250,9 @@ describe.each([MINUTE_MS, -MINUTE_MS, HOUR_MS, -HOUR_MS])('a clock that is %d ms
     a.clock.jump(errorMs)
     const late = add(errorMs)
     for (const ms of [0, 1_000, 5 * MINUTE_MS]) {
-      await run(ms)
+      expect(await run(ms)).toEqual([])
       expect([a.errorMs(), late.errorMs()]).toEqual([0, 0])
     }
-    expect([a.health.problem, late.health.problem]).toEqual(['clock', 'clock'])
 
     for (const { clock } of [a, late]) clock.correct()
     await run(2_000)
@@ -281,20 +304,15 @@ describe.each([MINUTE_MS, -MINUTE_MS, HOUR_MS, -HOUR_MS])('a clock that is %d ms
     await run(MINUTE_MS)
     const second = add()
     await run(10_000)
-    expect([first.errorMs(), second.errorMs(), first.health.problem]).toEqual([0, 0, 'clock'])
+    expect([first.errorMs(), second.errorMs(), first.health.problem]).toEqual([0, 0, undefined])
   })
 
   it('[HEALTH-4] is outvoted by three store nodes, even if its server started first', async () => {
     const { add, run } = createCluster([0, 0, 0])
     const first = add(errorMs)
     expect(first.errorMs()).toBe(0)
-
-    await run(5_000)
-    first.runtime.clock.correct(errorMs)
-    await run(5_000)
-    const second = add()
-    await run(10_000)
-    expect([first.errorMs(), second.errorMs(), first.health.problem]).toEqual([0, 0, 'clock'])
+    await run(MINUTE_MS)
+    expect(first.errorMs()).toBe(0)
   })
 
   it('[HEALTH-4] on every machine leaves no trace once it is corrected', async () => {
@@ -304,8 +322,26 @@ describe.each([MINUTE_MS, -MINUTE_MS, HOUR_MS, -HOUR_MS])('a clock that is %d ms
     await run(2 * MINUTE_MS)
     nodeErrorsMs[0] = 0
     for (const { clock } of [a, b]) clock.correct()
+    expect(await run(30_000)).toEqual([])
     expect([a.errorMs(), b.errorMs(), a.runtime.clockUncertaintyMs()]).toEqual([0, 0, 0])
-    expect(await run(MINUTE_MS)).toEqual([])
+  })
+
+  it('[HEALTH-20] on every machine at boot is gone 30 s after its correction, and all servers pause before any follows', async () => {
+    const { add, run, nodeErrorsMs } = createCluster([errorMs])
+    const servers = [add(errorMs), add(errorMs), add(errorMs)]
+    nodeErrorsMs[0] = 0
+    for (const { clock } of servers) {
+      await run(MINUTE_MS + 500)
+      expect(servers.map((server) => server.errorMs())).toEqual([errorMs, errorMs, errorMs])
+      clock.correct()
+    }
+
+    for (let step = 0; step < 60; step++) {
+      expect(await run(500)).toEqual([])
+      const hasAnyFollowed = servers.some((server) => server.errorMs() === 0)
+      expect(hasAnyFollowed && servers.some(({ health }) => !health.clock.pause)).toBe(false)
+    }
+    expect(servers.map((server) => server.errorMs())).toEqual([0, 0, 0])
   })
 
   it('[HEALTH-4] is corrected without any jump, even if the only peer is slow', async () => {
