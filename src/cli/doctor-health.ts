@@ -41,7 +41,7 @@ export async function* checkClocks(
     yield* describeSkew(server, clockSkewMs)
 
     const minutes = Math.floor(clockUncertaintyMs / 60_000)
-    const message = `${server} expires data ${minutes} min late, because all clocks have jumped ahead`
+    const message = `${server} expires lobbies and data ${minutes} min late, because all clocks have jumped ahead`
     if (minutes > 0) yield { severity: 'error', message, remedy: 'if the clocks are right, restart the server' }
   }
 

@@ -76,7 +76,7 @@ export class Failover {
     feed.unreachable = undefined
     if (status !== 'active' || unreachable !== region) return
     if (isReadOnly(feed.caller)) return
-    if (lastRelocation && runtime.wallNowMs() - lastRelocation.atMs < RELOCATION_COOLDOWN_MS) return
+    if (lastRelocation && Math.abs(runtime.wallNowMs() - lastRelocation.atMs) < RELOCATION_COOLDOWN_MS) return
     if (
       !(await isSilent(region)) ||
       !feed.isOpen ||

@@ -31,7 +31,7 @@ const IDLE_SAVE_INTERVAL_MS = 60_000
 const FIRST_LOOKBACK_MS = 24 * 3_600_000
 /** A shard whose cursor is in the future restarts this far in the past. */
 const RESET_LOOKBACK_MS = 3_600_000
-/** It first checks the reminders up to this far beyond that cursor, which would otherwise be late by the size of the jump. */
+/** After the time is set back, all reminders are late, so those that were due within this time are checked at once. */
 const RESET_LOOKAHEAD_MS = 48 * 3_600_000
 /** How long a reminder waits for a newer server or a fix, if this version cannot handle its match. The match's TTL ends the retries. */
 const POSTPONE_MS = 2 * 60_000
@@ -84,15 +84,17 @@ export class ReminderSweep {
     let saved = await background.withTimeout('normal', (deadline) =>
       store.read('match_cursors', shard, 'serial', deadline),
     )
-    let cursor = saved?.data ?? this.#keyBefore(FIRST_LOOKBACK_MS)
+    let cursor = saved?.data ?? this.#keyAgo(FIRST_LOOKBACK_MS)
     while (isAssigned(shard) && !background.stopped.aborted) {
       // The cursor is in the future if the time has been set back.
-      if (!isReminderKey(cursor) || cursor > this.#keyBefore(0)) {
+      if (!isReminderKey(cursor) || cursor > this.#keyAgo(0)) {
         if (isReminderKey(cursor)) await this.#checkAhead(shard, cursor)
-        cursor = this.#keyBefore(RESET_LOOKBACK_MS)
+        cursor = this.#keyAgo(RESET_LOOKBACK_MS)
       }
+      // Reading every bucket since a boot in 1970 would take days.
+      if (cursor < this.#keyAgo(LONG_TTL_MS)) cursor = this.#keyAgo(LONG_TTL_MS - BUCKET_MS)
       this.#checkedUntilMs.set(shard, parseReminder(cursor).dueAtMs)
-      const end = this.#keyBefore(LAG_MS)
+      const end = this.#keyAgo(LAG_MS)
       const { due, next } = await this.#readPage(shard, cursor, end)
       if (!(await this.#checkAll(shard, due))) return
       cursor = next
@@ -196,7 +198,7 @@ export class ReminderSweep {
     return !background.stopped.aborted
   }
 
-  #keyBefore(ms: number): string {
+  #keyAgo(ms: number): string {
     return reminderKey(Math.max(0, this.#deps.runtime.wallNowMs() - ms))
   }
 }

@@ -38,7 +38,7 @@ export function remainingGraceMs({ runId, clock, runtime }: CatchUpDeps, match: 
   return delayMs > 0 ? 0 : Math.max(0, delayMs + TIMER_GRACE_MS)
 }
 
-/** A match without a clock cannot pause for a jump of the cluster's time, so it expires by the old time. */
+/** A lobby or a match without rules cannot pause for a jump of the cluster's time, so it expires by the old time. */
 function expire({ clock, runtime }: CatchUpDeps, match: Match, atMs: number): Match {
   if (!clock.ensureCurrent(match)) return match
   const delayMs = isRunningWithRules(match) ? 0 : runtime.clockUncertaintyMs()

@@ -4,16 +4,18 @@ import type { RegistryContent, ServerLease, ServerRegistry } from '../discovery/
 import type { Outage } from '../outages/outages.ts'
 
 export const MAX_CLOCK_SKEW_MS = 5_000
-/** A smaller skew shrinks by this much per check, so that players hardly notice. */
+/** A skew within the limit shrinks by this much per check, so that players hardly notice. */
 const SLEW_MS = 200
-/** All clocks must agree for this long. Servers begin to count a few seconds apart, so matches pause for the second half. */
+/** All clocks must agree for this long before the cluster's time jumps. */
 const CONFIRMATION_MS = 20_000
+/** All servers follow a jump within this time of each other. */
+const SWITCH_MS = 10_000
 /** Enough to outvote one node. */
 const COMPARED_NODES = 3
 const READ_TIMEOUT_MS = 2_000
 
 /** How far a clock of the store is ahead of this server's time. */
-export interface ClockReading {
+interface ClockReading {
   readonly leadMs: number
   /** Half of the round trip. */
   readonly errorMs: number
@@ -109,8 +111,9 @@ export class ClockCheck {
     this.#deps = deps
   }
 
-  get isAboutToJump(): boolean {
-    return this.#agreedSinceMs !== undefined
+  /** True while the servers may be using different times. */
+  get isSwitching(): boolean {
+    return this.#deps.runtime.wallNowMs() - (this.pause?.endMs ?? -Infinity) < SWITCH_MS
   }
 
   /** True from a forward jump until the next check. The jump can be right, because a paused virtual machine loses time. */
@@ -118,7 +121,7 @@ export class ClockCheck {
     return this.#deps.runtime.clock.systemLeadMs() - this.#checkedLeadMs > MAX_CLOCK_SKEW_MS
   }
 
-  /** Takes the other servers' leases, and those of them that were just renewed. */
+  /** `renewed` lists the peers' leases that have changed since the last read. */
   async run(peers: readonly ServerLease[], renewed: readonly ServerLease[]): Promise<void> {
     const { registry, runtime } = this.#deps
     const store = await readStoreClock(registry, runtime)
@@ -148,20 +151,22 @@ export class ClockCheck {
         !isSkewed(timeSkewMs) && Math.abs(renewedAt - storeNowMs) < Math.abs(skew) / 2,
     )
     const agreedForMs = runtime.monotonicNowMs() - (this.#agreedSinceMs ?? Infinity)
-    const follows = hasPeerFollowed || (allAgree && agreedForMs >= CONFIRMATION_MS)
-    const pausedMs = agreedForMs - CONFIRMATION_MS / 2
-    if (pausedMs >= 0 || (follows && this.isAboutToJump)) {
-      const startMs = Math.min(runtime.wallNowMs(), storeNowMs) - Math.max(0, pausedMs)
-      this.pause = { startMs: Math.floor(startMs), endMs: Math.floor(follows ? storeNowMs : runtime.wallNowMs()) }
+    const pausedMs = agreedForMs - (CONFIRMATION_MS - SWITCH_MS)
+    const startMs = Math.floor(Math.min(runtime.wallNowMs(), storeNowMs) - Math.max(0, pausedMs))
+    if (!hasPeerFollowed && !(allAgree && agreedForMs >= CONFIRMATION_MS)) {
+      if (pausedMs >= 0) this.pause = { startMs, endMs: runtime.wallNowMs() }
+      this.#agreedSinceMs = allAgree ? (this.#agreedSinceMs ?? runtime.monotonicNowMs()) : undefined
+      return skew
     }
 
-    if (follows) {
-      if (this.isAboutToJump) runtime.clock.followJump(store.leadMs)
-      else runtime.clock.correct(store.leadMs)
-      log.warn("this server has set its time to the store's clock", { change_ms: -skew })
-    }
-    this.#agreedSinceMs = allAgree && !follows ? (this.#agreedSinceMs ?? runtime.monotonicNowMs()) : undefined
-    return follows ? 0 : skew
+    // If this server was not waiting for a jump, only its own time was wrong.
+    const isClusterJump = this.#agreedSinceMs !== undefined || this.isSwitching
+    if (isClusterJump) runtime.clock.followJump(store.leadMs)
+    else runtime.clock.correct(store.leadMs)
+    this.pause = isClusterJump ? { startMs, endMs: runtime.wallNowMs() } : undefined
+    this.#agreedSinceMs = undefined
+    log.warn("this server has set its time to the store's clock", { change_ms: -skew })
+    return 0
   }
 
   #publish(clockSkewMs: number, timeSkewMs: number, renewed: readonly ServerLease[]): void {
@@ -172,7 +177,7 @@ export class ClockCheck {
         remedy: "synchronize both clocks with NTP; run 'gamemesh doctor' to compare all of them",
       })
 
-    // New servers take over this server's time only if the store or a peer has once shown the same.
+    // New servers take over this server's time only if the store or a peer has confirmed it.
     const isVerified =
       'timeSkewMs' in this.leaseFields ||
       !isSkewed(timeSkewMs) ||

@@ -21,7 +21,7 @@ export type StoreProbes = Pick<OutageMonitor, 'isInOutage' | 'isFlapping'>
 
 /** What a server observes about its event loop, the store and its peers. `server-health.ts` decides what follows from it. */
 export class Measurements {
-  /** The failures that the rule has not yet judged. */
+  /** The failures that the rule has not yet counted. */
   readonly failures: HealthProblem[] = []
   hasLastCallFailed = true
   hasReliableLease = false

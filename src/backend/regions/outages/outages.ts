@@ -17,6 +17,8 @@ export interface Outage {
   readonly endMs: number
   /** True once it is known that another server kept working. */
   readonly isLocal?: true
+  /** True for the pause around a jump of the cluster's time. */
+  readonly isJump?: true
 }
 
 /** The part of another server's lease that lists its outages up to the time of the renewal. */

@@ -113,9 +113,20 @@ describe('the match clock', () => {
     expect(await match.get()).toMatchObject({ endReason: 'expired', endedAtMs: expiresAtMs + HOUR_MS })
   })
 
+  it('[HEALTH-20] applies a move that was waiting while the time was set back', async () => {
+    const { faults, setClock, match, events } = await startTurn()
+    jest.spyOn(faults.store, 'compareAndSet').mockImplementationOnce(async () => {
+      setClock(-60_000)
+      return false
+    })
+    await match.move('bob', 1)
+    expect(await events()).not.toContain('timer')
+  })
+
   it('[HEALTH-20] still omits an outage and fires its timer after the time has been set back', async () => {
-    const { outage, advance, setClock, events } = await startTurn()
+    const { outage, advance, setClock, match, events } = await startTurn()
     setClock(-2 * HOUR_MS)
+    await match.move('bob', 1)
     await advance(5_000)
     await outage(20_000)
     expect(await events()).not.toContain('timer')
