@@ -18,7 +18,7 @@ export function metrics(): string {
     feedsByClient: unread,
     storeLimit: { current: 0, inFlight: 0, count: unread },
     canRenewLease: unread,
-    health: { problem: undefined },
+    health: { problem: undefined, clock: { leaseFields: {} } },
     regionAvailability: unread,
     regionsAlive: unread,
     breakersOpen: unread,

@@ -19,7 +19,8 @@ export class SteadyClock {
   #systemOffsetMs: number
   #systemLeadMs = 0
   #lastNowMs = 0
-  #uncertainUntilMs = 0
+  /** The sum of the jumps that this clock has followed, and the time of the last one. */
+  #jumps = { totalMs: 0, atMs: 0 }
 
   constructor(sources: ClockSources) {
     this.#sources = sources
@@ -48,7 +49,8 @@ export class SteadyClock {
   }
 
   uncertaintyMs(): number {
-    return Math.max(0, Math.ceil((this.#uncertainUntilMs - this.#sources.elapsedMs()) / UNCERTAINTY_DECAY))
+    const { totalMs, atMs } = this.#jumps
+    return Math.max(0, Math.ceil(totalMs - (this.#sources.elapsedMs() - atMs) / UNCERTAINTY_DECAY))
   }
 
   correct(byMs: number): void {
@@ -59,6 +61,7 @@ export class SteadyClock {
   /** Like `correct`, but the old time may have been the right one, so a jump ahead adds to the uncertainty. */
   followJump(byMs: number): void {
     this.correct(byMs)
-    this.#uncertainUntilMs = this.#sources.elapsedMs() + (this.uncertaintyMs() + byMs) * UNCERTAINTY_DECAY
+    const totalMs = Math.min(this.#jumps.totalMs, this.uncertaintyMs()) + byMs
+    this.#jumps = { totalMs, atMs: this.#sources.elapsedMs() }
   }
 }

@@ -42,7 +42,8 @@ export async function* checkClocks(
 
     const minutes = Math.floor(clockUncertaintyMs / 60_000)
     const message = `${server} expires lobbies and data ${minutes} min late, because all clocks have jumped ahead`
-    if (minutes > 0) yield { severity: 'error', message, remedy: 'if the clocks are right, restart the server' }
+    if (minutes > 0)
+      yield { severity: 'error', message, remedy: 'if the clocks are right, restart the server' }
   }
 
   const runtime = systemRuntime()

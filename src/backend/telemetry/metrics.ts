@@ -34,7 +34,7 @@ export interface GaugeSources {
   readonly feedsByClient: () => ReadonlyMap<ClientLabel, number>
   readonly storeLimit: Pick<StoreLimit, 'current' | 'inFlight' | 'count'>
   readonly canRenewLease: () => boolean
-  readonly health: Pick<ServerHealth, 'problem' | 'clock'>
+  readonly health: Pick<ServerHealth, 'problem'> & { clock: Pick<ServerHealth['clock'], 'leaseFields'> }
   readonly regionAvailability: () => ReadonlyMap<string, boolean>
   /** The number of regions with an available server. Absent on a regional server. */
   readonly regionsAlive?: () => number

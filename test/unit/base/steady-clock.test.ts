@@ -46,15 +46,18 @@ describe('a steady clock', () => {
     expect(jumps).toEqual([])
   })
 
-  it.each([HOUR_MS, -HOUR_MS])('[SES-29, HEALTH-4] only reports a jump of %d ms, and its reversal', (jumpMs) => {
-    const { clock, set, advance, jumps, trueMs } = newClock()
-    set(jumpMs)
-    advance(HOUR_MS)
-    expect([clock.nowMs(), clock.systemLeadMs()]).toEqual([trueMs(), jumpMs])
-    set(-jumpMs)
-    expect([clock.nowMs(), clock.systemLeadMs(), clock.uncertaintyMs()]).toEqual([trueMs(), 0, 0])
-    expect(jumps).toEqual([jumpMs, -jumpMs])
-  })
+  it.each([HOUR_MS, -HOUR_MS])(
+    '[SES-29, HEALTH-4] only reports a jump of %d ms, and its reversal',
+    (jumpMs) => {
+      const { clock, set, advance, jumps, trueMs } = newClock()
+      set(jumpMs)
+      advance(HOUR_MS)
+      expect([clock.nowMs(), clock.systemLeadMs()]).toEqual([trueMs(), jumpMs])
+      set(-jumpMs)
+      expect([clock.nowMs(), clock.systemLeadMs(), clock.uncertaintyMs()]).toEqual([trueMs(), 0, 0])
+      expect(jumps).toEqual([jumpMs, -jumpMs])
+    },
+  )
 
   it('[HEALTH-4] waits out a small correction instead of going backward', () => {
     const { clock, advance, trueMs } = newClock()

@@ -114,7 +114,7 @@ export class ReminderSweep {
 
   async #checkAhead(shard: string, start: string): Promise<void> {
     const end = reminderKey(parseReminder(start).dueAtMs + RESET_LOOKAHEAD_MS)
-    for (let cursor = start; cursor < end && !this.#deps.background.stopped.aborted; ) {
+    for (let cursor = start; cursor < end && !this.#deps.background.stopped.aborted;) {
       const { due, next } = await this.#readPage(shard, cursor, end)
       await this.#checkAll(shard, due)
       cursor = next

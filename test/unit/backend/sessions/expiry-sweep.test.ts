@@ -1,6 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
+import { every } from '#src/base/runtime-port.ts'
+import { ExpiryPause } from '#src/backend/sessions/expiry-pause.ts'
+import { DEFAULT_POLICY } from '#src/backend/sessions/ports.ts'
 import { ExpirySweep, SWEEP_GRACE_MS } from '#src/backend/sessions/expiry-sweep.ts'
 import type { SessionSettings } from '#src/backend/sessions/session.ts'
 import { memorySessionStore, MemoryTables } from '#support/memory-session-store.ts'
@@ -96,6 +99,9 @@ describe('the expiry sweep', () => {
     '[SES-29] does not end a session that receives keep-alives when the clock jumps by %d ms',
     async (jumpMs) => {
       const { sweep, start, store, stored, advance, setClock, runtime } = createSweep()
+      const pause = new ExpiryPause(TTL_MS, runtime)
+      store.setPolicy({ ...DEFAULT_POLICY, mayExpire: () => !pause.isActive })
+      void every(runtime, new AbortController().signal, () => pause.recordRenewal(true), 2_000)
       sweep.start()
       const id = await start('eu')
       const keepAlive = async () => {

@@ -45,7 +45,7 @@ describe('metrics', () => {
       liveFeeds: () => 3,
       feedsByClient: () => new Map(),
       canRenewLease: () => true,
-      health: { problem: 'clock' },
+      health: { problem: 'mesh', clock: { leaseFields: { clockSkewMs: -6_500 } } },
       regionAvailability: () => new Map([['us', false]]),
       regionsAlive: () => 2,
       breakersOpen: () => new Map([['us', 1]]),

@@ -45,7 +45,12 @@ function createCluster(nodeErrorsMs = [0]) {
     }
     const readClocks = () =>
       nodeErrorsMs.map((errorMs) => ({ node: 'node', nowMs: Promise.resolve(clock.trueMs() + errorMs) }))
-    const idleMs = () => (faults.isBusy ? 0 : scheduler.nowMs)
+    const idle = { totalMs: 0, readAtMs: scheduler.nowMs }
+    const idleMs = () => {
+      if (!faults.isBusy) idle.totalMs += scheduler.nowMs - idle.readAtMs
+      idle.readAtMs = scheduler.nowMs
+      return idle.totalMs
+    }
     const health = new ServerHealth({ registry: { readClocks }, idleMs, runtime, log: silentLogger })
     const hasReliablePeer = async () =>
       servers.some((peer) => peer.health !== health && peer.simProcess.isRunning && peer.health.isReliable)

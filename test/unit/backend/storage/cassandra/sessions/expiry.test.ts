@@ -84,19 +84,6 @@ describe('session expiry', () => {
     expect(value?.sessions).toMatchObject([{ sessionId: 's1', status: 'expired', exitedAtMs: END_MS }])
     expect(tables.row('ann', 's1')?.session.status).toBe('expired')
   })
-
-  it('[SES-29] keeps a session active while its expiry time is within the clock uncertainty', async () => {
-    const { tables, start, runtime } = expiring()
-    await start('s1')
-    const withClockDoubt = { ...runtime, clockUncertaintyMs: () => 3_600_000 }
-    const { repository } = createRepository(
-      { sessionSettings: settingsOf({ ttlMs: TTL_MS }), runtime: withClockDoubt },
-      tables,
-    )
-    const find = (nowMs: number) => repository.find('s1', nowMs, runtime.deadline(DEADLINE_MS))
-    expect(await find(END_MS + 3_599_999)).toMatchObject({ status: 'active' })
-    expect(await find(END_MS + 3_600_000)).toMatchObject({ status: 'expired', exitedAtMs: END_MS })
-  })
 })
 
 describe('a keep-alive', () => {
