@@ -1,10 +1,12 @@
 // The liveness simulation limits how long all of this takes.
+import { randomUUID } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
 import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
 import type { MatchEvent } from '#src/backend/index.ts'
 import { connect, loginAsGuest } from '#src/client/index.ts'
+import { callApi } from '#support/call-api.ts'
 import { ProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
 import { SHIFTED_CLOCK_FLAGS, shiftClocks } from '#support/shifted-clock.ts'
@@ -17,8 +19,8 @@ const RULES = `export const view = (state) => state
 export const reduce = (state, { type, move = 600_000 }, { nowMs }) =>
   type === 'timer' ? { state, result: 'timeout' } : { state: {}, timerAtMs: nowMs + move }`
 
-it.concurrent.each([
-  ['ahead', 2 * HOUR_MS, undefined],
+it.each([
+  ['ahead', 2 * HOUR_MS, []],
   ['behind', -2 * HOUR_MS, [expect.stringContaining('min late, because all clocks have jumped ahead')]],
 ])(
   '[HEALTH-20] a server that boots two hours %s works once its clock is right',
@@ -56,15 +58,18 @@ it.concurrent.each([
     for (const { game } of daily) game.disconnect()
 
     await shiftClocks(server, { wallMs: -errorMs, monotonicMs: 0 })
-    await eventually('the server follows its clock', () => server.log().includes('has set its time'))
-
-    const player = await connect(server.url, { token: signPlayerToken(PLAYER_KEY, 'ann') })
-    await (await player.start('ann')).exit()
-    const { stdout } = await cluster.run(['doctor'])
-    expect(stdout.match(/^error .*/gm) ?? undefined).toEqual(errors)
+    await eventually('a new session has the right time', async () => {
+      const userId = randomUUID()
+      const token = signPlayerToken(PLAYER_KEY, userId)
+      const { body } = await callApi(server, 'POST /game/start', { user_id: userId }, token)
+      return Math.abs(Date.parse(body.started_at) - Date.now()) < HOUR_MS
+    })
 
     await timesOut(daily[0].match)
     await match.move(1_000)
     await timesOut(match)
+
+    const { stdout } = await cluster.run(['doctor'])
+    expect(stdout.match(/^error .*/gm) ?? []).toEqual(errors)
   },
 )
