@@ -59,6 +59,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} ({{ $labels.server_region }}) is unhealthy and serves no players; reason: {{ $labels.reason }}'
 
+      # There is no `for`, because the server has already waited long enough to rule out a crash or a restart.
+      - alert: GamemeshMeshBlocked
+        expr: gamemesh_mesh_blocked == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The mesh is blocked: every server must be able to reach {{ $labels.address }} ({{ $labels.server_region }}); set MESH_ADDRESS on each server, and open its TCP port'
+
       # A renewal also tests the store's writes. Reads can succeed while every write fails, such as on a full disk.
       - alert: GamemeshLeaseNotRenewed
         expr: gamemesh_can_renew_lease == 0 unless on (server_region) ALERTS{alertname="GamemeshStoreUnavailable"}

@@ -17,7 +17,7 @@ export function metrics(): string {
     liveFeeds: unread,
     feedsByClient: unread,
     storeLimit: { current: 0, inFlight: 0, count: unread },
-    canRenewLease: unread,
+    discovery: { canRenewLease: true, leases: [], runId: '' },
     health: { problem: undefined, clock: { leaseFields: {} } },
     regionAvailability: unread,
     regionsAlive: unread,

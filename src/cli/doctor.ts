@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs'
 import { errorMessage } from '../base/errors.ts'
 import { silentLogger } from '../base/logger-port.ts'
 import { withDeadline } from '../base/runtime-port.ts'
-import { parseAddress } from '../mesh/transport/addresses.ts'
 import { checkRollout } from '../backend/matches/rollout-check.ts'
 import { hasLease } from '../backend/regions/failover/region-health.ts'
 import type { RegistryContent, ServerLease } from '../backend/regions/discovery/server-registry.ts'
+import { HEALTH_PROBLEMS } from '../backend/regions/health/health-problems.ts'
 import { readQueueFile } from '../backend/config/queue-file.ts'
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
 import { openStore } from '../backend/startup/open-store.ts'
@@ -22,7 +22,6 @@ import { findCluster } from './find-cluster.ts'
 import { type Command, count, runCommand } from './flags.ts'
 import { checkRecords } from './records.ts'
 import { EXIT_FAILED, EXIT_OK, printable, SHELL_COMMAND } from './terminal.ts'
-import { canConnect } from './up/checks.ts'
 
 const DOCTOR = {
   name: 'doctor',
@@ -37,7 +36,6 @@ const DOCTOR = {
     'Before you deploy new queues or rules, run it with MATCH_QUEUES set to the new file. See docs/operate/deploying-rules.md.',
 } satisfies Command
 
-const CONNECT_TIMEOUT_MS = 3_000
 /** A server builds its OpenAPI document on the first request, which can take seconds on a busy machine. */
 const RESPONSE_TIMEOUT_MS = 10_000
 const STORE_TIMEOUT_MS = 10_000
@@ -252,7 +250,7 @@ async function checkMain(url: string): Promise<Finding> {
     : ok(`the main server at ${url} is reachable`)
 }
 
-async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Finding[]> {
+async function checkServer({ descriptor, meshAddress, blockedPeers }: ServerLease): Promise<Finding[]> {
   const { region, baseUrl } = descriptor
   const server = `${region} at ${baseUrl}`
   const serverInfo = await fetchServerInfo(baseUrl)
@@ -265,13 +263,10 @@ async function checkServer({ descriptor, meshAddress }: ServerLease): Promise<Fi
     ]
   const findings = [ok(`${server} is reachable`)]
   if (serverInfo.version !== version()) findings.push(describeOtherVersion(server, serverInfo.version))
-  if (!(await canConnect(parseAddress(meshAddress), CONNECT_TIMEOUT_MS)))
-    findings.push(
-      failure(
-        `the mesh address of ${server} is unreachable (${meshAddress})`,
-        'open that port between the servers, or set MESH_ADDRESS to an address that the other servers can reach',
-      ),
-    )
+  if (blockedPeers) {
+    const message = `the mesh is blocked: ${region} at ${meshAddress} cannot reach ${blockedPeers.join(', ')}`
+    findings.push(failure(message, HEALTH_PROBLEMS.mesh.remedy))
+  }
   return findings
 }
 

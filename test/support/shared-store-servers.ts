@@ -6,6 +6,7 @@ import { KnownServers } from '#src/backend/regions/discovery/known-servers.ts'
 import type { Mesh } from '#src/backend/regions/discovery/mesh-port.ts'
 import type { ServerDescriptor } from '#src/backend/regions/discovery/server-registry.ts'
 import { ServerDiscovery } from '#src/backend/regions/discovery/server-discovery.ts'
+import { PeerMonitor } from '#src/backend/regions/outages/peer-monitor.ts'
 import { openMeshNode } from '#src/backend/startup/mesh-node.ts'
 import { DatabaseHealth } from './simulation/fleet/database/faults.ts'
 import type { DataCenter } from './simulation/fleet/database/sites.ts'
@@ -16,6 +17,7 @@ import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 import { SimClock } from './simulation/world/sim-clock.ts'
 import { SimProcess, simRuntime } from './simulation/world/sim-process.ts'
 import { failOnDiscard } from './discards.ts'
+import { recordingLogger } from './recording-logger.ts'
 
 export const HEARTBEAT_MS = 30_000
 
@@ -73,6 +75,7 @@ export class Servers {
       ...descriptor,
     })
     const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc, simProcess })
+    const { log, lines } = recordingLogger()
     const discovery = new ServerDiscovery({
       health: new ServerHealth({ registry: {}, runtime, log: silentLogger }),
       registry,
@@ -80,9 +83,17 @@ export class Servers {
       regionHealth,
       reportDiscard: failOnDiscard,
       runtime,
-      log: silentLogger,
+      log,
+    })
+    const peerMonitor = new PeerMonitor({
+      discovery,
+      storeLimit: { isSheddingHighPriority: false },
+      health: { measured: {}, clock: {} },
+      outageMonitor: { restartedAtMs: -Infinity },
+      runtime,
     })
     discovery.start({
+      peerMonitor: descriptor.queueDigests && peerMonitor,
       openMesh: (events) =>
         openMeshNode({
           addresses: { listen: address, advertise: address },
@@ -104,6 +115,7 @@ export class Servers {
       regionHealth,
       discovery,
       seen,
+      logLines: lines,
       registration: buildDescriptor,
     }
   }

@@ -17,7 +17,7 @@ import {
 } from './connection.ts'
 import { Leaderboard } from './leaderboard.tsx'
 import { Matches } from './matches.tsx'
-import { Mesh, VersionNotice } from './mesh.tsx'
+import { BlockedMesh, Mesh, VersionNotice } from './mesh.tsx'
 import { Overview } from './overview.tsx'
 import { Player } from './player.tsx'
 import { Regions } from './regions.tsx'
@@ -69,6 +69,7 @@ function App() {
         <main class={link.value === 'live' ? undefined : 'stale'}>
           {link.value === 'live' && tokenProblem.value && <TokenForm problem={tokenProblem.value} />}
           <StoreOutage />
+          <BlockedMesh />
           <VersionNotice />
           {/* Changing the token remounts the view, so that it repeats its requests. */}
           <View key={token.value} {...route.value} />

@@ -5,6 +5,7 @@ import { meshHeadline } from './mesh-headline.ts'
 import { mixedVersions } from './mixed-versions.ts'
 
 const labels = strings.mesh
+const MAX_SHOWN_LINKS = 5
 const STATUS_CLASSES: Readonly<Record<string, string>> = {
   alive: 'good',
   suspect: 'warning',
@@ -94,5 +95,20 @@ export function VersionNotice() {
     <p class="panel warning" role="status">
       {labels.mixedVersions(versions)}
     </p>
+  )
+}
+
+/** A banner that appears on every page, because each side of a blocked mesh looks healthy by itself. */
+export function BlockedMesh() {
+  const links = cluster.value?.blockedLinks ?? []
+  if (links.length === 0) return null
+  return (
+    <div class="load-error bad" role="alert">
+      <b>{labels.blocked}</b>
+      {links.slice(0, MAX_SHOWN_LINKS).map(({ from, to }) => (
+        <div key={from}>{labels.cannotReach(from, to.join(', '))}</div>
+      ))}
+      {labels.blockedHint}
+    </div>
   )
 }

@@ -185,7 +185,9 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
   const { audit, connectedPlayers, matchesInPlay } = clusterState
   const regions = countedRegions(clusterState)
   const hasOutage =
-    unavailableRegions(clusterState).length > 0 || Boolean(clusterState.unhealthyServers?.length)
+    unavailableRegions(clusterState).length > 0 ||
+    Boolean(clusterState.unhealthyServers?.length) ||
+    Boolean(clusterState.blockedLinks?.length)
   const unavailable = regions.filter(({ status }) => status === 'unavailable').length
   const isStalled = demoState !== undefined && hasStalledPlayers(demoState)
   const available = regions.filter(({ status }) => status === 'available').length

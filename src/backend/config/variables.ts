@@ -62,7 +62,7 @@ const common = {
   }),
   MESH_ADDRESS: validator(parse.peerAddress)({
     default: undefined,
-    desc: "Address (`host:port`) where other servers reach this server over the mesh. Servers use the mesh to detect failures quickly. Set this variable only if there is a firewall or NAT between servers. Default: HOST or this machine's first address, with any free port",
+    desc: "Address (`host:port`) where other servers reach this server over the mesh. Matchmaking needs the mesh, so set this variable if there is a firewall or NAT between servers. Default: HOST or this machine's first address, with any free port",
   }),
   FAILOVER_AFTER_SECONDS: failoverDelay({
     default: 300,

@@ -8,7 +8,7 @@ import { sessionsByServer, totalCapacity } from '../regions/region-load.ts'
 import type { RegionInstance } from '../regions/region.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import { HttpProber } from './http-prober.ts'
-import type { ConsoleRegion, ConsoleServer, UnhealthyServer } from './state.ts'
+import type { Cluster, ConsoleRegion, ConsoleServer, UnhealthyServer } from './state.ts'
 
 const PING_INTERVAL_MS = 500
 const COUNT_INTERVAL_MS = 1_000
@@ -121,6 +121,11 @@ export class ClusterObserver {
     return [...latest].flatMap(([name, descriptor]) =>
       descriptor?.problem ? { name, region: descriptor.region, problem: descriptor.problem } : [],
     )
+  }
+
+  blockedLinks(): Cluster['blockedLinks'] {
+    const { leases = [] } = this.#deps.mesh
+    return leases.flatMap(({ meshAddress: from, blockedPeers: to }) => (to ? { from, to } : []))
   }
 
   /**

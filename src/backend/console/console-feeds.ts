@@ -255,6 +255,7 @@ export class ConsoleFeeds {
       ),
       servers: observer.servers(),
       unhealthyServers: observer.unhealthyServers(),
+      blockedLinks: observer.blockedLinks(),
       audit: stats?.audit() ?? { checked: 0, lost: [], servers: 0 },
       connectedPlayers: stats?.connectedPlayers(),
       ...stats?.matchStats(),

@@ -33,6 +33,7 @@ export interface Cluster extends MatchStats {
   readonly regions: readonly ConsoleRegion[]
   readonly servers: readonly ConsoleServer[]
   readonly unhealthyServers?: readonly UnhealthyServer[]
+  readonly blockedLinks?: readonly { readonly from: string; readonly to: readonly string[] }[] | undefined
   readonly audit: ClusterAudit
   /** The number of players with an open WebSocket. Omitted until a server has reported it. */
   readonly connectedPlayers?: number | undefined

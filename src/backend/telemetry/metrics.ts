@@ -4,6 +4,7 @@ import type { ChangeMetrics } from '../live/change-events.ts'
 import type { ClientLabel } from '../live/client-labels.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 import { HEALTH_PROBLEMS } from '../regions/health/health-problems.ts'
+import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import type { ServerHealth } from '../regions/health/server-health.ts'
 import type { RegionEvents } from '../regions/ports.ts'
 import type { SessionEvents, StoreEvents } from '../sessions/ports.ts'
@@ -33,7 +34,7 @@ export interface GaugeSources {
   readonly liveFeeds: () => number
   readonly feedsByClient: () => ReadonlyMap<ClientLabel, number>
   readonly storeLimit: Pick<StoreLimit, 'current' | 'inFlight' | 'count'>
-  readonly canRenewLease: () => boolean
+  readonly discovery: Pick<ServerDiscovery, 'canRenewLease' | 'leases' | 'runId'>
   readonly health: Pick<ServerHealth, 'problem'> & { clock: Pick<ServerHealth['clock'], 'leaseFields'> }
   readonly regionAvailability: () => ReadonlyMap<string, boolean>
   /** The number of regions with an available server. Absent on a regional server. */
@@ -122,12 +123,16 @@ export function createMetrics(
     storeOperationFinished: (operation, outcome, seconds) =>
       storeDuration.observe({ operation, outcome }, seconds),
     observe(sources) {
-      const { storeLimit, health, regionAvailability, regionsAlive, breakersOpen } = sources
+      const { storeLimit, discovery, health, regionAvailability, regionsAlive, breakersOpen } = sources
       gauge(
         'can_renew_lease',
         'Whether this server can renew its lease (1) or not (0). A renewal fails while the store rejects new rows.',
-        () => Number(sources.canRenewLease()),
+        () => Number(discovery.canRenewLease),
       )
+      gauges('mesh_blocked', 'Whether a server with queues cannot reach a peer (1 or 0).', 'address', () => {
+        const lease = discovery.leases?.find(({ descriptor }) => descriptor.runId === discovery.runId)
+        return lease ? [[lease.meshAddress, lease.blockedPeers ? 1 : 0]] : []
+      })
       gauges('unhealthy', 'Whether this server is unhealthy (1) or not (0), by reason.', 'reason', () =>
         Object.keys(HEALTH_PROBLEMS).map((reason) => [reason, Number(reason === health.problem)] as const),
       )

@@ -60,7 +60,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     liveFeeds: () => feeds.size,
     feedsByClient: () => feeds.countByClient(),
     storeLimit,
-    canRenewLease: () => cluster.discovery.canRenewLease,
+    discovery: cluster.discovery,
     health,
     regionAvailability: () => cluster.regionHealth.availabilityByRegion(),
     ...role.gauges,

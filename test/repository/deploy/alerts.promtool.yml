@@ -115,6 +115,21 @@ tests:
           - { labels: '{alertname="GamemeshServerUnhealthy",server_region="us",instance="us-1"}', value: 1 }
       - { expr: *firing, eval_time: 15m, exp_samples: [] }
 
+  - name: a firewall blocks the mesh port of us for five minutes
+    input_series:
+      - *main
+      - { series: 'gamemesh_mesh_blocked{server_region="eu",address="10.1.0.2:7946"}', values: 0x20 }
+      - { series: 'gamemesh_mesh_blocked{server_region="us",address="10.2.0.2:7946"}', values: 0 1x4 0x10 }
+    alert_rule_test:
+      - alertname: GamemeshMeshBlocked
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, server_region: us, address: '10.2.0.2:7946' }
+            exp_annotations:
+              summary: 'The mesh is blocked: every server must be able to reach 10.2.0.2:7946 (us); set MESH_ADDRESS on each server, and open its TCP port'
+    promql_expr_test:
+      - { expr: *firing, eval_time: 6m, exp_samples: [] }
+
   - name: a server in us can only read, and the store is unavailable to eu
     input_series:
       - *main

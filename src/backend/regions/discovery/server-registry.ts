@@ -69,6 +69,8 @@ const storedLease = z.object({
   isReliable: z.boolean().exactOptional(),
   /** True if another server has recently responded to it in the mesh. */
   isInMesh: z.boolean().exactOptional(),
+  /** The mesh addresses of a few running servers that it cannot reach. Only a server with queues checks this. */
+  blockedPeers: z.string().array().exactOptional(),
   /** How far the server's system clock is ahead of the store's. */
   clockSkewMs: z.number().exactOptional(),
   /** The same for the time that the server uses. Absent unless the store or another server has confirmed that time. */

@@ -12,7 +12,7 @@ export const HEALTH_PROBLEMS = {
   },
   mesh: {
     description: 'it cannot reach the other servers',
-    remedy: 'open the port of MESH_ADDRESS between the servers, in both directions',
+    remedy: 'set MESH_ADDRESS on each server to an address that the others can reach, and open its TCP port',
   },
 }
 

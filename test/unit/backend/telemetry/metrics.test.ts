@@ -44,7 +44,7 @@ describe('metrics', () => {
       storeLimit: new StoreLimit(manualRuntime().runtime, silentLogger),
       liveFeeds: () => 3,
       feedsByClient: () => new Map(),
-      canRenewLease: () => true,
+      discovery: { canRenewLease: true, leases: [], runId: '' },
       health: { problem: 'mesh', clock: { leaseFields: { clockSkewMs: -6_500 } } },
       regionAvailability: () => new Map([['us', false]]),
       regionsAlive: () => 2,

@@ -8,6 +8,9 @@ export interface MeshMessages {
   readonly server: string
   readonly version: string
   readonly mixedVersions: (versions: string) => string
+  readonly blocked: string
+  readonly cannotReach: (from: string, to: string) => string
+  readonly blockedHint: string
   readonly status: Readonly<Record<'alive' | 'suspect' | 'dead' | 'left' | 'unknown', string>>
   readonly responseTime: string
   readonly timedOut: string
@@ -25,6 +28,10 @@ export const MESH_EN: MeshMessages = {
   server: 'Server',
   version: 'Version',
   mixedVersions: (versions) => `The servers run different versions of Gamemesh: ${versions}.`,
+  blocked: 'The mesh is blocked, so players on different servers may not be matched.',
+  cannotReach: (from, to) => `${from} cannot reach ${to}.`,
+  blockedHint:
+    'Set MESH_ADDRESS on each server to an address that the others can reach, and open its TCP port.',
   status: { alive: 'healthy', suspect: 'suspect', dead: 'unavailable', left: 'shut down', unknown: '-' },
   responseTime: 'Response time',
   timedOut: 'no response',
@@ -41,6 +48,10 @@ export const MESH_RU: MeshMessages = {
   server: 'Сервер',
   version: 'Версия',
   mixedVersions: (versions) => `На серверах разные версии Gamemesh: ${versions}.`,
+  blocked: 'Mesh-сеть заблокирована: игроки с разных серверов могут не найти друг друга.',
+  cannotReach: (from, to) => `У ${from} нет связи с ${to}.`,
+  blockedHint:
+    'На каждом сервере укажите в MESH_ADDRESS адрес, доступный остальным, и откройте его TCP-порт.',
   status: { alive: 'исправен', suspect: 'не отвечает', dead: 'недоступен', left: 'остановлен', unknown: '-' },
   responseTime: 'Время ответа',
   timedOut: 'нет ответа',
