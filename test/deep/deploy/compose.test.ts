@@ -8,6 +8,7 @@ import { WebSocket } from 'ws'
 import { connect } from '#src/client/index.ts'
 import { ComposeStack, IMAGE, PUBLIC } from './compose-stack.ts'
 import { eventually } from '#support/eventually.ts'
+import { allMatched, WaitingPlayer } from '#support/waiting-player.ts'
 
 const { DOMAIN } = PUBLIC
 
@@ -143,6 +144,32 @@ describe('without a .env file', () => {
       await session.exit()
       await stack.up()
     }
+  })
+
+  it('[DISC-9] relocates a player when the region loses its network, and matches players there once it is back', async () => {
+    const { eu } = await stack.containers()
+    const [network] = Object.keys(eu?.NetworkSettings.Networks ?? {})
+    const session = await (await connect(stack.url('main'))).start('dan', { region: 'eu' })
+    expect(session.region).toBe('eu')
+
+    await stack.run(`docker network disconnect ${network} ${eu?.Id}`)
+    try {
+      session.setScore(1)
+      await eventually('the session is in us', () => session.region === 'us')
+      expect(await session.waitForSave()).toBe(true)
+      await eventually('main offers only us', async () => (await stack.regions()).length === 1)
+    } finally {
+      await stack.run(`docker network connect --alias eu ${network} ${eu?.Id}`)
+      await session.exit()
+    }
+
+    await eventually('eu is back', async () => (await stack.regions()).length === 2)
+    using inEu = await WaitingPlayer.connect([stack.url('eu')])
+    using inUs = await WaitingPlayer.connect([stack.url('us')])
+    await Promise.all([inEu.play(), inUs.play()])
+    await allMatched([inEu, inUs])
+    await eventually('doctor passes', () => stack.run('docker-compose exec -T main gamemesh doctor'))
+    expect((await stack.containers())['eu']?.RestartCount).toBe(eu?.RestartCount)
   })
 
   it('[OPS-11] runs CLI commands with exec and run, and accepts the operator token that they print', async () => {
