@@ -97,7 +97,7 @@ export const NO_PEERS: MatchmakingCluster['discovery'] = {
   members: () => [],
   leases: [],
   send: async () => false,
-  queryQueues: async () => new Map(),
+  queryReports: async () => ({ responses: new Map(), silent: [] }),
 }
 
 /** The matchmaking services of a server in the region `eu` that has no peers. Call `start()` to run the matcher. */

@@ -22,7 +22,7 @@ const failuresResponse = z.object({ failures: entryList, part: z.string().option
 
 export interface ClusterFailuresDeps {
   readonly own: RecentFailures
-  readonly mesh: Pick<Mesh, 'queryFailures'>
+  readonly mesh: Pick<Mesh, 'queryReports'>
   readonly reportDiscard: ReportDiscard
 }
 
@@ -88,7 +88,7 @@ export class ClusterFailures {
     const { mesh, reportDiscard } = this.#deps
     return this.#slots.run(async () => {
       deadline.throwIfExpired('querying the other servers')
-      const { responses, silent } = await mesh.queryFailures(request, to)
+      const { responses, silent } = await mesh.queryReports('failures', request, to)
       const parse = (response: unknown) => readValue(failuresResponse, response, KIND, reportDiscard)
       return { responses: [...responses].map(([from, response]) => ({ from, ...parse(response) })), silent }
     })

@@ -68,7 +68,7 @@ export interface ServerReport extends MatchStats {
 
 export interface ClusterStatsDeps {
   readonly region: string
-  readonly mesh: Pick<Mesh, 'members' | 'queryStats'>
+  readonly mesh: Pick<Mesh, 'members' | 'queryReports'>
   readonly traffic: TrafficRecorder
   readonly store: Pick<StoreMonitor, 'health' | 'refresh'>
   readonly sample: SessionSample
@@ -193,7 +193,7 @@ export class ClusterStats {
   async #poll(name: string, isWatched: boolean): Promise<void> {
     const { mesh, audit, reportDiscard, runtime } = this.#deps
     const afterSlot = this.#servers.get(name)?.report.samples.at(-1)?.[0] ?? 0
-    const response = await mesh.queryStats(name, { afterSlot, isWatched })
+    const response = (await mesh.queryReports('stats', { afterSlot, isWatched }, name)).responses.get(name)
     const data = response !== undefined && parseReport(response, reportDiscard)
     if (!data) return
     const { sessions = [], ...report } = data

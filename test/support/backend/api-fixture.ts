@@ -166,7 +166,7 @@ export class FakeDeps {
       version: '0.0.0',
       failures: new ClusterFailures({
         own: matches.recentFailures,
-        mesh: { queryFailures: async () => ({ responses: new Map(), silent: [] }) },
+        mesh: { queryReports: async () => ({ responses: new Map(), silent: [] }) },
         reportDiscard: () => {},
       }),
       allowedHosts: [],

@@ -139,12 +139,14 @@ export function createCluster(
             if (!faults.dropsOffers) main.receiveOffers(json)
             return !faults.dropsOffers
           },
-          queryQueues: async () =>
-            new Map(
+          queryReports: async () => ({
+            silent: [],
+            responses: new Map(
               Object.entries(
                 faults.dropsReports ? {} : { main: main.queueReport(), regional: regional.queueReport() },
               ),
             ),
+          }),
         },
         publisher: {
           writeDelayed(notice) {

@@ -398,7 +398,10 @@ const targets: Record<string, Target<Main>> = {
     const stats = new ClusterStats({
       sample: new SessionSample(runtime),
       region: 'main',
-      mesh: { members: () => [member], queryStats: async () => tryParseJson(report) },
+      mesh: {
+        members: () => [member],
+        queryReports: async () => ({ responses: new Map([[member.name, tryParseJson(report)]]), silent: [] }),
+      },
       traffic: new TrafficRecorder(runtime),
       store: { health: undefined, refresh: async () => {} },
       activeSessions: () => 0,
@@ -482,7 +485,7 @@ export const peers: Suite<Main> = { name: 'peers', isInProcess: true, start: sta
 function clusterFailures(runtime: Runtime, response = '{}') {
   const own = new RecentFailures(new Map(), runtime)
   const mesh = {
-    queryFailures: async () => ({ responses: new Map([['peer', tryParseJson(response)]]), silent: [] }),
+    queryReports: async () => ({ responses: new Map([['peer', tryParseJson(response)]]), silent: [] }),
   }
   const reportDiscard = jest.fn()
   return { failures: new ClusterFailures({ own, mesh, reportDiscard }), reportDiscard }

@@ -18,13 +18,13 @@ import { manualRuntime } from '#support/manual-runtime.ts'
 function createServer(peers: Record<string, unknown> = {}, silent: string[] = []) {
   const { runtime, advance } = manualRuntime()
   const own = new RecentFailures(new Map(), runtime)
-  const queryFailures = async (request: object) => ({
+  const queryReports = async (_topic: string, request: object) => ({
     responses: new Map(Object.entries({ ...peers, self: cluster.respond(request) })),
     silent,
   })
   const cluster: ClusterFailures = new ClusterFailures({
     own,
-    mesh: { queryFailures },
+    mesh: { queryReports },
     reportDiscard() {},
   })
 

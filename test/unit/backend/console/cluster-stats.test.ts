@@ -24,8 +24,10 @@ function createCluster() {
         status: 'alive' as const,
         isSelf: false,
       })),
-    queryStats: async (name: string, request: object) =>
-      JSON.parse(JSON.stringify(responders.get(name)?.(request) ?? null)),
+    queryReports: async (_topic: string, request: object, name = '') => ({
+      responses: new Map([[name, JSON.parse(JSON.stringify(responders.get(name)?.(request) ?? null))]]),
+      silent: [],
+    }),
   }
   const stored = new Map<string, Session>()
   const sessions = { find: async (id: string) => stored.get(id), wasDeleted: async () => false }

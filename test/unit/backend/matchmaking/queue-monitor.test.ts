@@ -206,11 +206,11 @@ describe('the queue overview', () => {
 
   it('[MATCH-80] concurrent requests share one mesh query', async () => {
     let queries = 0
-    const queryQueues = async () => (queries++, new Map())
+    const queryReports = () => (queries++, NO_PEERS.queryReports())
     const { appDeps } = memoryMatchmaking(
       manualRuntime().runtime,
       {},
-      { discovery: { ...NO_PEERS, queryQueues } },
+      { discovery: { ...NO_PEERS, queryReports } },
     )
     await Promise.all([appDeps.queueOverview(), appDeps.queueOverview()])
     await appDeps.queueOverview()
