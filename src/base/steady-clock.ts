@@ -8,8 +8,8 @@ interface ClockSources {
   readonly wallMs: () => number
   /** A monotonic clock. */
   readonly elapsedMs: () => number
-  /** The caller decides what to do about a jump. Without this function, the clock follows it at once. */
-  readonly onJump?: ((jumpMs: number) => void) | undefined
+  /** True for a server, whose clock check decides whether to follow a jump. */
+  readonly ignoresJumps: boolean
 }
 
 /** A wall clock that runs on through a jump of the system clock, so a jump that is reversed leaves no trace. */
@@ -29,13 +29,13 @@ export class SteadyClock {
 
   /** Returns whole milliseconds since the Unix epoch. Only a correction of over a second makes the value decrease. */
   nowMs(): number {
-    const { wallMs, elapsedMs, onJump = (jumpMs) => this.followJump(jumpMs) } = this.#sources
+    const { wallMs, elapsedMs, ignoresJumps } = this.#sources
     const systemMs = wallMs()
     const changeMs = systemMs - elapsedMs() - this.#systemOffsetMs
     this.#systemOffsetMs += changeMs
     if (Math.abs(changeMs) > JUMP_THRESHOLD_MS) {
       this.#systemLeadMs += changeMs
-      onJump(changeMs)
+      if (!ignoresJumps) this.followJump(changeMs)
     }
 
     this.#lastNowMs = Math.max(this.#lastNowMs, Math.floor(systemMs - this.#systemLeadMs))

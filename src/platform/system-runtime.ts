@@ -26,15 +26,15 @@ interface SystemRuntimeOptions {
    * rethrown.
    */
   readonly log?: Logger
-  readonly onClockJump?: (jumpMs: number) => void
+  readonly ignoresJumps?: boolean
 }
 
 /** The production runtime, backed by the system clock, real timers and a random seed. */
-export function systemRuntime({ log, onClockJump: onJump }: SystemRuntimeOptions = {}): Runtime {
+export function systemRuntime({ log, ignoresJumps = false }: SystemRuntimeOptions = {}): Runtime {
   const seed = randomBytes(6).readUIntBE(0, 6)
   const streams = new Map<string, RandomStream>()
   const monotonicNowMs = () => performance.now()
-  const clock = new SteadyClock({ wallMs: () => Date.now(), elapsedMs: createElapsedClock(), onJump })
+  const clock = new SteadyClock({ wallMs: () => Date.now(), elapsedMs: createElapsedClock(), ignoresJumps })
   return {
     wallNowMs: () => clock.nowMs(),
     clockUncertaintyMs: () => clock.uncertaintyMs(),

@@ -49,7 +49,7 @@ export async function openServices(
   { log, lifecycle, port, isStopping, signal }: ServerState,
 ): Promise<ComposeDeps> {
   const tracer = await openTracer(config, lifecycle, log)
-  const runtime = systemRuntime({ log, onClockJump: (jumpMs) => logClockJump(jumpMs, log) })
+  const runtime = systemRuntime({ log, ignoresJumps: true })
   Object.assign(runtime, devHooks.timers)
   const metrics = createMetrics(config.region)
   const reportDiscard = createDiscardReporter(metrics.dataDiscarded, log, runtime)
@@ -146,11 +146,4 @@ async function openTracer(
   const { tracer, close } = openTracing(config, tracing, log)
   lifecycle.opened('tracing', close)
   return tracer
-}
-
-function logClockJump(jumpMs: number, log: Logger): void {
-  log.warn('the system clock jumped; this server ignores that unless it lasts and the other clocks agree', {
-    jump_seconds: Math.round(jumpMs / 1000),
-    remedy: 'check time synchronization',
-  })
 }

@@ -31,8 +31,7 @@ afterEach(() => {
 const SETTINGS: SessionSettings = { policy: 'allow', ttlMs: SHORT_WAIT_MS }
 
 function newServer() {
-  const jumps: number[] = []
-  const runtime = systemRuntime({ onClockJump: (jumpMs) => jumps.push(jumpMs) })
+  const runtime = systemRuntime({ ignoresJumps: true })
   const store = memorySessionStore(runtime, { sessionSettings: SETTINGS })
   const games = new SessionService(store, runtime, 'eu', noSessionEvents, allRegionsAvailable)
   const context = () => {
@@ -42,7 +41,6 @@ function newServer() {
   }
   return {
     runtime,
-    jumps,
     start: async (userId: string): Promise<Session> => {
       const named = { sessionId: runtime.newId(), idFrom: 'here', mayRepeat: false } as const
       return (await games.start({ userId, ...named }, context())).session
@@ -66,8 +64,8 @@ function newServer() {
 }
 
 describe.each([HOUR_MS, -HOUR_MS])('a system clock jump of %d ms', (jumpMs) => {
-  it('[SES-29] is reported once and never moves the server time backward', () => {
-    const { runtime, jumps } = newServer()
+  it('[SES-29] is measured, but never moves the server time backward', () => {
+    const { runtime } = newServer()
     let lastMs = runtime.wallNowMs()
     for (const byMs of [0, jumpMs, jumpMs, jumpMs]) {
       setClock(byMs)
@@ -75,7 +73,7 @@ describe.each([HOUR_MS, -HOUR_MS])('a system clock jump of %d ms', (jumpMs) => {
       expect(nowMs).toBeGreaterThanOrEqual(lastMs)
       lastMs = nowMs
     }
-    expect(jumps.map((ms) => Math.round(ms / HOUR_MS))).toEqual([jumpMs / HOUR_MS])
+    expect(Math.round(runtime.clock.systemLeadMs() / HOUR_MS)).toBe(jumpMs / HOUR_MS)
     expect(lastMs).toBeLessThanOrEqual(realNow() + CLOCK_TOLERANCE_MS)
     expect(lastMs).toBeGreaterThanOrEqual(realNow() - SHORT_WAIT_MS)
   })

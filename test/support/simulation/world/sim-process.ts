@@ -100,7 +100,7 @@ export function simRuntime({ scheduler, seed, simProcess, clock, followsJumps }:
   const steady = new SteadyClock({
     wallMs: () => clock.wallMs(),
     elapsedMs: () => scheduler.nowMs,
-    onJump: followsJumps ? undefined : () => {},
+    ignoresJumps: !followsJumps,
   })
   return {
     wallNowMs: () => steady.nowMs(),
