@@ -57,6 +57,10 @@ export class WatchedPlayers implements PlayerListener {
     return this.#watchers.has(id)
   }
 
+  idsWatchedBy(feed: Feed): readonly string[] | undefined {
+    return this.#idsByFeed.get(feed)
+  }
+
   watch(feed: Feed, players: 'all' | readonly string[]): void {
     this.remove(feed)
     if (players === 'all') return void this.#watchingAll.add(feed)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '#src/base/logger-port.ts'
-import { type Client, createFeeds, leaderboardOf } from '#support/backend/feeds-fixture.ts'
+import { type Client, createFeeds, leaderboardOf, OPERATOR } from '#support/backend/feeds-fixture.ts'
 
 const IDS = Array.from({ length: 100 }, (_, index) => `p${index}`)
 /** These players have 480 KB of metadata in total, because each character takes three bytes. */
@@ -106,4 +106,26 @@ describe("the byte budget of a player's feed", () => {
     await put(HOSTILE, 1, LARGE)
     expect(leaderboardOf(client)).toEqual(scoresOf(HOSTILE, 1))
   })
+})
+
+it("[LOAD-26] a player's watches share one small read at a time, and do not delay another watcher", async () => {
+  const { players, runtime, connect, watch, put, advance } = await createServer()
+  await put(IDS, 1, '')
+  const read = players.read.bind(players)
+  const readSizes: number[] = []
+  players.read = async (ids, context) => {
+    readSizes.push(ids.length)
+    await runtime.sleep(150)
+    return read(ids, context)
+  }
+  const [first, second, other] = [await connect(), await connect(), await connect({ caller: OPERATOR })]
+
+  for (const client of [first, first, first, second]) await watch(client, IDS)
+  await watch(other, ['p0'])
+  expect(readSizes).toEqual([10, 1])
+
+  // The first watch stops after one read, the second is skipped, and the last two take ten each.
+  await advance(4_000)
+  expect(readSizes.filter((size) => size === 10)).toHaveLength(21)
+  for (const client of [first, second]) expect(leaderboardOf(client)).toEqual(scoresOf(IDS, 1))
 })

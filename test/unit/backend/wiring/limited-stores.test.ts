@@ -8,12 +8,16 @@ import { createMetrics } from '#src/backend/telemetry/metrics.ts'
 import type { ComposeDeps } from '#src/backend/wiring/deps.ts'
 import { limitStores } from '#src/backend/wiring/limited-stores.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
+import { type Deadline, within } from '#src/base/runtime-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { memoryMatchPorts } from '#support/memory-matches.ts'
 import { memoryPlayers } from '#support/memory-players.ts'
 import { memorySessionStore } from '#support/memory-session-store.ts'
 import { get, post, SESSION_ID } from '#support/backend/api-fixture.ts'
 import { newMain } from '#support/backend/composed-main.ts'
+
+const stuck = () => new Promise<never>(() => {})
+const abandonable = (_ids: unknown, deadline: Deadline) => within(deadline, 'reading', stuck())
 
 function limited(change: Partial<SessionStore>) {
   const { runtime, advance } = manualRuntime()
@@ -23,14 +27,14 @@ function limited(change: Partial<SessionStore>) {
   const deps: Partial<ComposeDeps> = {
     config: { sessionSettings: DEFAULT_SESSION_SETTINGS } as ComposeDeps['config'],
     store: Object.assign(memorySessionStore(runtime), change),
-    players: Object.assign(memoryPlayers(), { write: () => new Promise<never>(() => {}) }),
+    players: Object.assign(memoryPlayers(), { write: stuck, read: abandonable }),
     matchmaking: memoryMatchPorts(),
     metrics,
     runtime,
     log: silentLogger,
   }
-  const { store, players } = limitStores(deps as ComposeDeps)
-  return { store, players, reported, advance, deadline: () => runtime.deadline(5_000) }
+  const { store, players, storeLimit } = limitStores(deps as ComposeDeps)
+  return { store, players, storeLimit, reported, advance, deadline: () => runtime.deadline(5_000) }
 }
 
 describe('a store call', () => {
@@ -51,7 +55,6 @@ describe('a store call', () => {
   })
 
   it("[LOAD-2] does not wait for one user's flood of starts, exits and scores", async () => {
-    const stuck = () => new Promise<never>(() => {})
     const { store, players, reported, advance, deadline } = limited({ start: stuck, exit: stuck })
     const start = {
       sessionId: SESSION_ID,
@@ -71,6 +74,18 @@ describe('a store call', () => {
     void store.find('any', 0, deadline())
     await advance(0)
     expect(reported).toEqual([['find', 'ok']])
+  })
+
+  it('[LOAD-26] keeps its slot after a reader disconnects, but not beyond its deadline', async () => {
+    const { players, storeLimit, advance, deadline } = limited({})
+    const request = deadline()
+    players.read(['eve'], request).catch(() => {})
+    request.cancel('the client disconnected')
+
+    await advance(4_000)
+    expect(storeLimit.inFlight).toBe(1)
+    await advance(1_000)
+    expect(storeLimit.inFlight).toBe(0)
   })
 
   it('[LOAD-2, SITE-2] for a keep-alive overtakes other calls, and carries the time at which it is sent', async () => {
