@@ -9,7 +9,7 @@ import type { ServerRegistry } from '../../regions/discovery/server-registry.ts'
 import type { OpenedStore } from '../opened-store.ts'
 import { describeCluster, logClusterFindings } from './checks/cluster-check.ts'
 import { CassandraClusterValues } from './cluster/cluster-values.ts'
-import { connect, type Connection } from './connection/connect.ts'
+import { connect, type Connection, connectWithChecks } from './connection/connect.ts'
 import { DriverTables } from './sessions/driver-tables.ts'
 import {
   checkSerialLevel,
@@ -42,8 +42,8 @@ export async function openCassandraSessionStore(
 ): Promise<OpenedStore> {
   const { sessionSettings } = options
   const keyspace = keyspaceName(options)
-  const driver = await connect(options, runtime, log)
-  const { client } = driver
+  const { data, checks } = await connectWithChecks(options, runtime, log)
+  const { client } = data
   const localCommit = new LocalCommitGuard({
     hosts: () => client.hosts.values(),
     readNodes: (signal) => readNodes(client, runtime, signal),
@@ -53,16 +53,16 @@ export async function openCassandraSessionStore(
   const closed = new AbortController()
   const connection: Connection = {
     client,
-    close() {
+    async close() {
       closed.abort()
       localCommit.stop()
-      return driver.close()
+      await Promise.all([data.close(), checks.close()])
     },
   }
   const levels = consistencyLevels(options, () => localCommit.isSafe())
   const { settings, clusterValues } = sharedValues(client, options)
   const schema = new Schema(client, options, levels, runtime, log)
-  const serverRegistry = new CassandraServerRegistry(client, keyspace, levels)
+  const serverRegistry = new CassandraServerRegistry(checks.client, keyspace, levels)
   let pendingSteps: readonly SchemaStep[]
   try {
     // Check the cluster before migrating, because the migration cannot finish if the replication does not match the
@@ -86,6 +86,7 @@ export async function openCassandraSessionStore(
   }
   const repository = new SessionRepository({
     tables: new DriverTables(connection, keyspace, levels, options.regionTable ?? false),
+    checkTables: new DriverTables(checks, keyspace, levels),
     sessionSettings,
     runtime,
     events,
@@ -104,7 +105,7 @@ export async function openCassandraSessionStore(
     clusterValues,
     serverRegistry,
     players,
-    matches: new CassandraMatchStore({ client, keyspace, levels, runtime }),
+    matches: new CassandraMatchStore({ client, checkClient: checks.client, keyspace, levels, runtime }),
     retryAtStartup: <T>(work: () => Promise<T>) =>
       schema.retry(work, (error) => error instanceof cassandra.errors.DriverError),
     recordVersion: () => schema.version.record(),

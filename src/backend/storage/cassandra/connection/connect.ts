@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import cassandra from 'cassandra-driver'
 import { DeadlineExceededError, errorMessage } from '../../../../base/errors.ts'
-import type { Logger } from '../../../../base/logger-port.ts'
+import { type Logger, silentLogger } from '../../../../base/logger-port.ts'
 import { type Deadline, type Runtime, within } from '../../../../base/runtime-port.ts'
 import { hostReasons, innerErrors, describeError } from './driver-errors.ts'
 import { LocalFirstPolicy } from './load-balancing.ts'
@@ -35,7 +35,7 @@ export interface Connection {
  * Connects to Cassandra, retrying until `waitUntil` aborts or the connect timeout expires. Rejects
  * immediately on a permanent error, such as invalid credentials.
  */
-export async function connect(options: CassandraOptions, runtime: Runtime, log: Logger): Promise<Connection> {
+export async function connect(options: CassandraOptions, runtime: Runtime, log: Logger) {
   const { waitUntil, connectTimeoutMs: timeoutMs = DEFAULT_CONNECT_TIMEOUT_MS } = options
   const sslOptions = options.tls && tlsOptions(options.tls)
   const deadline = runtime.deadline(timeoutMs)
@@ -53,7 +53,7 @@ export async function connect(options: CassandraOptions, runtime: Runtime, log: 
       const policy = new LocalFirstPolicy(localDataCenter, runtime)
       const client = newClient(options, sslOptions, policy, runtime, log)
       const connectResult = await open(client, options, policy, deadline)
-      if ('connection' in connectResult) return connectResult.connection
+      if ('connection' in connectResult) return { ...connectResult.connection, policy }
       reason = connectResult.reason ?? reason
       await backOff({ hosts, reason, remedy })
     }
@@ -64,6 +64,20 @@ export async function connect(options: CassandraOptions, runtime: Runtime, log: 
   throw new CassandraStartError(
     `could not connect to Cassandra at ${hosts} within ${timeoutMs / 1000} s (${reason}); ${remedy}${hint}`,
   )
+}
+
+/**
+ * Connects a second client for the health checks, so that they never wait behind players' data on a slow link.
+ * The checks still fail while the first client cannot reach any node.
+ */
+export async function connectWithChecks(options: CassandraOptions, runtime: Runtime, log: Logger) {
+  const attempts = [connect(options, runtime, log), connect(options, runtime, silentLogger)] as const
+  const [data, checks] = await Promise.all(attempts).catch((error: unknown) => {
+    for (const attempt of attempts) attempt.then((connection) => connection.close()).catch(() => {})
+    throw error
+  })
+  checks.policy.maySend = () => data.client.hosts.values().some((host) => host.isUp())
+  return { data, checks }
 }
 
 type ConnectResult = { readonly connection: Connection } | { readonly reason: string | undefined }
@@ -217,8 +231,7 @@ function checkDataCenter(client: cassandra.Client, policy: LocalFirstPolicy): vo
 }
 
 function throwIfAuthFailed(error: unknown, { username }: CassandraOptions): void {
-  const inner = error instanceof errors.NoHostAvailableError ? innerErrors(error) : []
-  const rejection = inner.find(([, hostError]) => hostError instanceof errors.AuthenticationError)
+  const rejection = innerErrors(error).find(([, inner]) => inner instanceof errors.AuthenticationError)
   if (!rejection) return
   const [host, authError] = rejection
   // The node could not check the password, because the replicas that store it are down.
@@ -233,8 +246,7 @@ function throwIfAuthFailed(error: unknown, { username }: CassandraOptions): void
 
 /** Throws only if TLS failed with every node, because a node that is still down may have a valid certificate. */
 function throwIfTlsFailed(error: unknown, { contactPoints }: CassandraOptions): void {
-  const inner = error instanceof errors.NoHostAvailableError ? innerErrors(error) : []
-  const codes = inner.map(([, hostError]) => String(Reflect.get(Object(hostError), 'code')))
+  const codes = innerErrors(error).map(([, hostError]) => String(Reflect.get(Object(hostError), 'code')))
   if (codes.length === 0 || !codes.every((code) => TLS_ERROR_CODE.test(code))) return
   throw new CassandraStartError(
     `could not connect to Cassandra at ${contactPoints.join(', ')} (${describeError(error)}); ` +

@@ -8,11 +8,8 @@ const SERIAL_LEVELS: readonly unknown[] = [types.consistencies.serial, types.con
 
 /** Returns a one-line description of the error. The description omits the CQL statement that the driver appends. */
 export function describeError(error: unknown): string {
-  if (error instanceof errors.NoHostAvailableError) {
-    const reasons = hostReasons(error)
-    return reasons.length === 0 ? 'no host is available' : reasons.join('; ')
-  }
-  return errorMessage(error)
+  if (!(error instanceof errors.NoHostAvailableError)) return errorMessage(error)
+  return hostReasons(error).join('; ') || 'no host is available'
 }
 
 /** Returns `host: reason` for each host that was tried. */
@@ -28,9 +25,8 @@ function readableMessage(error: unknown): string {
   return typeof reason === 'string' ? `TLS: ${reason}` : errorMessage(error)
 }
 
-export function innerErrors(error: cassandra.errors.NoHostAvailableError): [host: string, error: unknown][] {
-  const inner: Record<string, unknown> = error.innerErrors ?? {}
-  return Object.entries(inner)
+export function innerErrors(error: unknown): [host: string, error: unknown][] {
+  return error instanceof errors.NoHostAvailableError ? Object.entries(error.innerErrors ?? {}) : []
 }
 
 export function responseCode(error: unknown): number | undefined {

@@ -6,8 +6,6 @@ const { policies, types } = cassandra
 
 const STABLE_HOSTS_MS = 30_000
 
-const NO_REPLICAS: Set<string> = new Set()
-
 /** The driver expects null on success, but its type definitions require an `Error`. */
 const NO_ERROR = null as unknown as Error
 
@@ -18,9 +16,11 @@ const NO_ERROR = null as unknown as Error
  * the token-aware policy keeps using hosts that have been replaced (see `#currentHosts`).
  */
 export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy {
+  localDataCenter: string | undefined
+  /** While this returns false, statements fail as if every host were down. */
+  maySend = () => true
   #client: cassandra.Client | undefined
   #hosts: cassandra.HostMap | undefined
-  #localDataCenter: string | undefined
   #turn = 0
   #lastHosts: readonly cassandra.Host[] = []
   readonly #replacedHosts: cassandra.Host[] = []
@@ -30,23 +30,19 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
   constructor(localDataCenter: string | undefined, runtime: Runtime) {
     super()
     this.#runtime = runtime
-    this.#localDataCenter = localDataCenter
-  }
-
-  get localDataCenter(): string | undefined {
-    return this.#localDataCenter
+    this.localDataCenter = localDataCenter
   }
 
   override init(client: cassandra.Client, hosts: cassandra.HostMap, done: cassandra.EmptyCallback): void {
     this.#client = client
     this.#hosts = hosts
     // At this point, the driver knows only the contact point that responded.
-    this.#localDataCenter ??= hosts.values()[0]?.datacenter
+    this.localDataCenter ??= hosts.values()[0]?.datacenter
     done(NO_ERROR)
   }
 
   override getDistance(host: cassandra.Host): cassandra.types.distance {
-    return host.datacenter === this.#localDataCenter ? types.distance.local : types.distance.remote
+    return host.datacenter === this.localDataCenter ? types.distance.local : types.distance.remote
   }
 
   override newQueryPlan(
@@ -54,31 +50,23 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
     options: cassandra.ExecutionOptions | undefined,
     done: (error: Error, plan: Iterator<cassandra.Host>) => void,
   ): void {
-    const hosts = this.#currentHosts()
+    // The driver passes no options for its own needs, such as reconnecting.
+    const hosts = !options || this.maySend() ? this.#currentHosts() : []
     // With a single node, there is no need to hash the key to find replicas.
     if (hosts.length === 1) return done(NO_ERROR, hosts.values())
     const replicas = this.#findReplicas(options, keyspace)
-    const [local, remote]: [cassandra.Host[], cassandra.Host[]] = [[], []]
-    for (const host of hosts) {
-      if (host.datacenter === this.#localDataCenter) local.push(host)
-      else remote.push(host)
-    }
+    const groups = Object.groupBy(hosts, ({ datacenter, address }) => {
+      if (datacenter !== this.localDataCenter) return 'remote'
+      return replicas.has(address) ? 'replicas' : 'local'
+    })
     const turn = this.#turn++
-    const isReplica = (host: cassandra.Host) => replicas.has(host.address)
-    const plan = [
-      ...rotate(local.filter(isReplica), turn),
-      ...rotate(
-        local.filter((host) => !isReplica(host)),
-        turn,
-      ),
-      ...rotate(remote, turn),
-    ]
+    const plan = [groups.replicas, groups.local, groups.remote].flatMap((group = []) => rotate(group, turn))
     done(NO_ERROR, plan.values())
   }
 
   #findReplicas(options: cassandra.ExecutionOptions | undefined, keyspace: string): Set<string> {
     const key: Buffer | Buffer[] | undefined = options?.getRoutingKey()
-    if (!key || Array.isArray(key)) return NO_REPLICAS
+    if (!key || Array.isArray(key)) return new Set()
     const hosts = this.#client?.getReplicas(options?.getKeyspace() ?? keyspace, key) ?? []
     return new Set(hosts.map((host) => host.address))
   }
