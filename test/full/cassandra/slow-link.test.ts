@@ -206,10 +206,12 @@ for (const { name, guestCount, intervalMs, send } of FLOODS)
     expectNoAlarm()
 
     // The flood lasts until the honest player has been served.
-    const types = new Set<string>()
-    watcher.on('message', (data: Buffer) => types.add(JSON.parse(data.toString()).type))
-    watch(watcher, [honest])
-    await eventually('the watcher gets a score', () => types.has('players'))
+    const seen = new Set<string>()
+    watcher.on('message', (data: Buffer) => {
+      for (const { id } of JSON.parse(data.toString()).players ?? []) seen.add(id)
+    })
+    watch(watcher, guests.slice(0, 20))
+    await eventually('the watcher gets every score', () => seen.size === 20)
     await eventually('a move is applied', async () => (await move(honest)).status === 200)
     stop.abort()
 

@@ -1,4 +1,5 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
+import { OverloadedError } from '#src/base/errors.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { type Client, createFeeds, leaderboardOf, OPERATOR } from '#support/backend/feeds-fixture.ts'
 
@@ -128,4 +129,17 @@ it("[LOAD-26] a player's watches share one small read at a time, and do not dela
   await advance(4_000)
   expect(readSizes.filter((size) => size === 10)).toHaveLength(21)
   for (const client of [first, second]) expect(leaderboardOf(client)).toEqual(scoresOf(IDS, 1))
+})
+
+it('[LOAD-26] a watcher gets every player although one of its reads is shed', async () => {
+  const { players, connect, watch, put, advance } = await createServer()
+  const [other, client] = [await connect({ caller: OPERATOR }), await connect()]
+  await watch(other, IDS)
+  await put(IDS, 1, '')
+  await advance(1_000)
+
+  jest.spyOn(players, 'read').mockRejectedValueOnce(new OverloadedError('the store is busy'))
+  await watch(client, IDS)
+  await advance(2_000)
+  expect(leaderboardOf(client)).toEqual(scoresOf(IDS, 1))
 })
