@@ -153,13 +153,13 @@ export interface SessionStore {
 
 /** The decisions that a store leaves to its server, because they depend on the state of the cluster. */
 export interface StorePolicy {
-  /** While this returns false, no method expires a session. */
-  mayExpire(): boolean
+  /** Returns the time against which to check a session's expiry: `nowMs`, or 0 while no session may expire. */
+  expiryNowMs(nowMs: number): number
   /** Returns whether this server scans the store for rows that need repair. */
   shouldRepair(): boolean
 }
 
-export const DEFAULT_POLICY: StorePolicy = { mayExpire: () => true, shouldRepair: () => true }
+export const DEFAULT_POLICY: StorePolicy = { expiryNowMs: (nowMs) => nowMs, shouldRepair: () => true }
 
 export type AcknowledgedSession = Pick<Session, 'sessionId' | 'userId' | 'startedAtMs'>
 

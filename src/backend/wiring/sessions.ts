@@ -31,7 +31,7 @@ export function composeSessions(
     deps.emitSessionEvent?.(type, session)
   })
   store.setPolicy({
-    mayExpire: () => !expiryPause.isActive,
+    expiryNowMs: (nowMs) => (expiryPause.isActive ? 0 : nowMs),
     // A server repairs the rows at its own site, so every region's leader scans the store.
     shouldRepair: () => regionHealth.isLeaderOf(region),
   })

@@ -144,10 +144,7 @@ export class SpectatedMatch {
   #expire(match: Match): Match {
     const { clock, runtime } = this.#deps
     const nowMs = runtime.wallNowMs()
-    const expired = expireMatch(
-      clock.settleIfPaused(match, nowMs),
-      nowMs - runtime.clockUncertaintyMs() - EXPIRY_GRACE_MS,
-    )
+    const expired = expireMatch(clock.settleIfPaused(match, nowMs), nowMs - EXPIRY_GRACE_MS)
     return expired.status === 'ended' ? expired : match
   }
 }

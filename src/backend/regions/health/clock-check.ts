@@ -56,10 +56,8 @@ export async function readStoreClock(
   const median =
     readings.length === COMPARED_NODES ? readings.toSorted((a, b) => a.leadMs - b.leadMs)[1] : readings[0]
   if (!median) return undefined
-  return {
-    ...median,
-    isConfirmed: readings.filter(({ leadMs }) => !isSkewed(leadMs - median.leadMs)).length > 1,
-  }
+  const agreeing = readings.filter(({ leadMs }) => !isSkewed(leadMs - median.leadMs))
+  return { ...median, isConfirmed: agreeing.length > 1 }
 }
 
 /** Returns how far a clock is ahead of the store's, minus the measurement error. It is negative for a clock that is behind. */

@@ -44,7 +44,7 @@ function timeRules(servers: () => Servers): void {
   }
   it('[SES-34] no call expires a session while expiry is paused, and a late keep-alive extends it', async () => {
     const { first, second, command } = servers()
-    second.store.setPolicy({ ...DEFAULT_POLICY, mayExpire: () => false })
+    second.store.setPolicy({ ...DEFAULT_POLICY, expiryNowMs: () => 0 })
     try {
       for (const [name, read] of Object.entries(reads)) {
         const { session } = await first.start(command())

@@ -100,7 +100,7 @@ describe('the expiry sweep', () => {
     async (jumpMs) => {
       const { sweep, start, store, stored, advance, setClock, runtime } = createSweep()
       const pause = new ExpiryPause(TTL_MS, runtime)
-      store.setPolicy({ ...DEFAULT_POLICY, mayExpire: () => !pause.isActive })
+      store.setPolicy({ ...DEFAULT_POLICY, expiryNowMs: (nowMs) => (pause.isActive ? 0 : nowMs) })
       void every(runtime, new AbortController().signal, () => pause.recordRenewal(true), 2_000)
       sweep.start()
       const id = await start('eu')
