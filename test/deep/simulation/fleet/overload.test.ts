@@ -80,5 +80,5 @@ it('[LOAD-1, LOAD-4, SIM-12] the fleet recovers within seconds from a stall of i
   const after = await run(3, NORMAL_RATE)
   await run(1, 1)
   expect(after.filter((one) => !isFast(one))).toEqual([])
-  expect([lapsed(), world.errors]).toEqual([[], []])
+  expect([lapsed(), world.falseAlarms.violations, world.errors]).toEqual([[], [], []])
 })

@@ -12,7 +12,7 @@ const TOLERANCE = {
   skewMs: 0,
   mayListsLag: false,
   requestMs: 10,
-  unavailableRegions: new Set<string>(),
+  unavailableRegions: () => new Set<string>(),
   lapsedRegions: new Set<string>(),
   healedMs: 0,
 }

@@ -27,7 +27,7 @@ const tolerance: Tolerance = {
   skewMs: 0,
   mayListsLag: false,
   requestMs: 10,
-  unavailableRegions: new Set(['eu']),
+  unavailableRegions: () => new Set(['eu']),
   lapsedRegions: new Set(),
   healedMs: 0,
 }

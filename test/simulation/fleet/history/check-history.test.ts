@@ -18,7 +18,7 @@ const EXACT: Tolerance = {
   skewMs: 0,
   mayListsLag: false,
   requestMs: 10,
-  unavailableRegions: new Set(),
+  unavailableRegions: () => new Set(),
   lapsedRegions: new Set(),
   healedMs: 0,
 }
@@ -165,7 +165,7 @@ describe('the history checker', () => {
     expect(broken(steps, [relocated(a, 7)])).toEqual([])
   })
 
-  it('[SIM-13] accepts a relocation out of a drained or failed region, but not after the region is released', () => {
+  it('[SIM-13] accepts a relocation out of a drained region, but not after the region is released', () => {
     const drain = (isDrained: boolean): Input => ({ kind: 'drain', region: 'eu', isDrained })
     const drained: Step[] = [
       [0, 5, START, output(a, 201)],
@@ -174,10 +174,19 @@ describe('the history checker', () => {
     expect(broken(drained, [relocated(a, 7)])).toEqual([])
     const released: Step[] = [...drained, [9, 10, drain(false), { kind: 'done' }]]
     expect(broken(released, [relocated(a, 20_000)])).toEqual(['a session relocated without a reason'])
-    const failed = { ...EXACT, lapsedRegions: new Set(['eu']) }
-    expect(
-      broken([[0, 5, START, output(a, 201)]], [relocated(a, 7)], DEFAULT_SESSION_SETTINGS, failed),
-    ).toEqual([])
+  })
+
+  it('[SIM-41] accepts a relocation out of a failed region only while a fault explains it', () => {
+    const failed: Tolerance = {
+      ...EXACT,
+      lapsedRegions: new Set(['eu']),
+      unavailableRegions: (atMs) => new Set(atMs < 10 ? ['eu'] : []),
+    }
+    const relocateAt = (atMs: number) =>
+      broken([[0, 5, START, output(a, 201)]], [relocated(a, atMs)], DEFAULT_SESSION_SETTINGS, failed)
+
+    expect(relocateAt(7)).toEqual([])
+    expect(relocateAt(11)).toEqual(['a session relocated without a reason'])
   })
 
   it('[SIM-13] detects a start request that returns a session in a lost region', () => {

@@ -117,6 +117,7 @@ export class FleetServer {
   #incarnations = 0
   #isLost = false
   #isOff = false
+  #endDowntime = () => {}
   upSinceMs = 0
   longestTurnMs = LONGEST_TURN_MS
 
@@ -169,6 +170,7 @@ export class FleetServer {
     const world = this.#world
     if (this.#isLost) return
     this.#isOff = false
+    this.#endDowntime()
     const simProcess = new SimProcess(this.name, world.scheduler, this.#incarnations++)
     this.upSinceMs = world.scheduler.nowMs
     const running = this.#compose(simProcess)
@@ -176,7 +178,7 @@ export class FleetServer {
     world.trace.add(this.name, `starts ${simProcess.id}`)
     simProcess.onDeath(() => {
       world.trace.add(this.name, 'dies')
-      world.unavailableRegions.add(this.region)
+      this.#endDowntime = world.faultLog.begin('unreachable', [this])
       this.#running = undefined
       if (this.#isOff) return
       const downMs = between(this.#random, SHORTEST_DOWNTIME_MS, LONGEST_DOWNTIME_MS)
@@ -203,7 +205,7 @@ export class FleetServer {
     const running = this.#running
     if (!running || running.isStopping) return
     running.isStopping = true
-    this.#world.unavailableRegions.add(this.region)
+    running.simProcess.onDeath(this.#world.faultLog.begin('unreachable', [this]))
     this.#world.network.stopListening(this.origin)
     await running.composed.stop()
     await running.repository.close()
@@ -287,7 +289,8 @@ export class FleetServer {
       registry: this.#sabotage.registry?.(registry, server) ?? registry,
       openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
       detectPublicUrl: async () => this.origin,
-      metrics: noMetrics,
+      metrics: {
+...noMetrics, observe: (gauges) => this.#world.falseAlarms.watch(this, simProcess, gauges.health) },
       reportDiscard,
       acceptWebSocket: acceptSimSocket,
       credentials: CLUSTER_CREDENTIALS,

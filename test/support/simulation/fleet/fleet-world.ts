@@ -12,6 +12,8 @@ import { MatchTables } from './database/sim-matches.ts'
 import { PlayerDatabase } from './database/sim-players.ts'
 import { SimDatabase } from './database/sim-database.ts'
 import { StatementQueue } from './database/statement-queue.ts'
+import { FalseAlarms } from './false-alarms.ts'
+import { FaultLog } from './fault-log.ts'
 import type { FleetPlan } from './fleet-plan.ts'
 import { LiveHistory } from './history/feeds.ts'
 import { History, type Input } from './history/history.ts'
@@ -91,8 +93,8 @@ export class FleetWorld {
   lost: { readonly region: string; readonly atMs: number } | undefined
   /** Called when a client's write is acknowledged. `server` is the name of the server that performed the write. */
   readonly writeListeners = new Set<(server: string, kind: Input['kind']) => void>()
-  /** The regions in which a server was dead, unhealthy, paused or partitioned at any time during the run. */
-  readonly unavailableRegions = new Set<string>()
+  readonly faultLog = new FaultLog(() => this.trueMs)
+  readonly falseAlarms = new FalseAlarms(this)
   readonly crashes = new CrashPlan(this.crashPointsHit)
   /** The errors from all server logs. */
   readonly errors: string[] = []

@@ -2,6 +2,7 @@ import { RealTimeGuard } from '../world/real-time-guard.ts'
 import type { Counts, Violation } from '#src/lab/simulator/world/trace.ts'
 import { AsyncFleet } from './async/async-fleet.ts'
 import { FIRST_LEASE_MS, lapsedRegions } from './database/sim-registry.ts'
+import { AFTERMATH_MS } from './fault-log.ts'
 import { FinalState } from './final-state.ts'
 import { FleetClient } from './fleet-client.ts'
 import { FleetEraser } from './fleet-eraser.ts'
@@ -85,6 +86,7 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
         ...guard.end().map((detail) => ({ rule: 'real time or real randomness was used', detail })),
         ...world.errors.map((detail) => ({ rule: 'a server logged an internal error', detail })),
         ...world.matches.violations(),
+        ...world.falseAlarms.violations,
         ...result.violations,
       ],
     }
@@ -242,7 +244,8 @@ class SessionFleet {
   }
 
   #report(): FleetResult {
-    const { scheduler, database, plan, history, registry, lost, live, players } = this.#world
+    const { scheduler, database, plan, history, registry, lost, live, players, faultLog, falseAlarms } = this.#world
+    const skewMs = plan.skewMs + CLOCK_TOLERANCE_MS
     const view = { replicas: this.#world.health.sites.survivingReplicas, nowMs: scheduler.nowMs }
     const final = new FinalState(database, plan, view, history.operations)
     const regions = this.#servers.map(({ region }) => region)
@@ -268,11 +271,11 @@ class SessionFleet {
         live,
         players: players.states(view),
         tolerance: {
-          skewMs: plan.skewMs + CLOCK_TOLERANCE_MS,
+          skewMs,
           mayListsLag: plan.consistency !== 'QUORUM',
           requestMs: REQUEST_MS + STATEMENT_MS,
-          unavailableRegions: this.#unavailableRegions(),
-          lapsedRegions: lapsedRegions(registry, regions, scheduler.nowMs),
+          unavailableRegions: (atMs) => faultLog.unavailableRegions(atMs - AFTERMATH_MS, atMs + skewMs),
+          lapsedRegions: lapsedRegions(registry, regions, scheduler.nowMs).union(falseAlarms.unhealthyRegions),
           healedMs: this.#healedMs,
           ...(lost && {
             lost: {
@@ -295,13 +298,6 @@ class SessionFleet {
       matchmaking: {},
       violations: this.#violations,
     }
-  }
-
-  /** If the network drops or delays messages, any region can appear to be unavailable. */
-  #unavailableRegions(): ReadonlySet<string> {
-    const { plan, unavailableRegions } = this.#world
-    const isReliable = plan.links.lossShare === 0 && plan.links.heldUpShare === 0
-    return isReliable ? unavailableRegions : new Set(this.#servers.map(({ region }) => region))
   }
 
   #countResponses(): Counts {

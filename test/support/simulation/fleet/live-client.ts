@@ -182,7 +182,10 @@ export class LiveClient {
     // report.
     if (this.#region !== undefined && this.#region !== server.region) {
       url.searchParams.set('unreachable', this.#region)
-      if (Object.values(network.faults).some(Boolean)) this.#world.unavailableRegions.add(this.#region)
+      if (Object.values(network.faults).some(Boolean)) {
+        const probed = this.#servers.filter(({ region }) => region === this.#region)
+        this.#world.scheduler.after(0, this.#world.faultLog.begin('unreachable', probed))
+      }
     }
     this.#socket = new SimSocket(network, this.#random, this.#simProcess, url, {
       opened: () => this.#opened(feed),

@@ -20,6 +20,7 @@ type RecoveryRule =
   | 'a client request never completed'
   | 'a request failed long after the faults ended'
   | 'a server never finished handling a request'
+  | 'a server was unhealthy without a fault of its own'
   | 'a main server has not discovered a region'
   | 'a drained or failed region still has active sessions'
 

@@ -2,6 +2,7 @@ import { between, type RandomStream } from '#src/base/rng.ts'
 import { GOOD_LINKS } from '#src/lab/simulator/world/links.ts'
 import { HEALTHY_DATABASE } from './database/faults.ts'
 import { DATA_CENTERS, type DataCenter } from './database/sites.ts'
+import type { Effect } from './fault-log.ts'
 import { pick, type PlannedLoss, type WorldFault } from './fleet-plan.ts'
 import type { FleetServer } from './fleet-server.ts'
 import type { FleetWorld } from './fleet-world.ts'
@@ -50,6 +51,8 @@ export class WorldFaults {
   begin(): void {
     const { plan, links, network, health, crashes, scheduler } = this.#world
     links.quality = plan.links
+    // If the network drops or delays messages, any server can seem to be down.
+    if (plan.links.lossShare > 0 || plan.links.heldUpShare > 0) this.#ends.add(this.#record('unreachable'))
     network.faults = plan.requests
     health.faults = plan.database
     for (const { atMs, point, passes } of plan.crashes) {
@@ -114,7 +117,7 @@ export class WorldFaults {
         return this.#afterNextWrite(server.dc, () => this.#cutOffSite(server.dc))
       case 'database stall':
         this.#world.fault(fault)
-        return this.#later(this.#world.queue.stall())
+        return this.#later([this.#world.queue.stall(), this.#record('store outage')])
       case 'database outage':
         return this.#outage(fault, DATA_CENTERS)
       default:
@@ -132,9 +135,8 @@ export class WorldFaults {
     const { simProcess } = server
     if (!simProcess?.isRunning) return
     this.#world.fault('pause', server.name)
-    this.#world.unavailableRegions.add(server.region)
     simProcess.pause()
-    this.#later(() => simProcess.resume())
+    this.#later([() => simProcess.resume(), this.#record('impaired', [server])])
   }
 
   /** Makes a server's clock jump. Half of the jumps are corrected later. */
@@ -142,9 +144,8 @@ export class WorldFaults {
     const ms = pick(this.#random, JUMPS_MS)
     if (server.clock.isWrong) return
     this.#world.fault('clock jump', `${server.name} ${ms}`)
-    this.#world.unavailableRegions.add(server.region)
     server.clock.jump(ms)
-    if (this.#random.next() < 0.5) this.#later(() => server.clock.correct())
+    if (this.#random.next() < 0.5) this.#later([() => server.clock.correct()])
   }
 
   #partition(fault: WorldFault, server: FleetServer): void {
@@ -152,14 +153,14 @@ export class WorldFaults {
     const other = pick(this.#random, this.#servers)
     if (other === server) return
     this.#world.fault(fault, `${server.name} ${other.name}`)
-    for (const { region } of [server, other]) this.#world.unavailableRegions.add(region)
     const isSymmetric = fault === 'partition'
     links.block(server.name, other.name)
     if (isSymmetric) links.block(other.name, server.name)
-    this.#later(() => {
+    const unblock = () => {
       links.unblock(server.name, other.name)
       if (isSymmetric) links.unblock(other.name, server.name)
-    })
+    }
+    this.#later([unblock, this.#record('impaired', [server, other])])
   }
 
   /**
@@ -170,40 +171,47 @@ export class WorldFaults {
     const isInTunnel = server === undefined || this.#random.next() < TUNNEL_SHARE
     const servers = isInTunnel ? this.#servers.map((each) => each.name) : [server]
     this.#world.fault('client partitioned', `${name} ${servers.join(' ')}`)
-    this.#separate([name], servers, LONGEST_MS)
+    this.#later([this.#separate([name], servers)])
   }
 
   /** Splits the servers into two groups that cannot reach each other. Both groups can still reach the database. */
   #split(): void {
     const [one, other] = [new Set<string>(), new Set<string>()]
-    for (const { name, region } of this.#servers) {
-      this.#world.unavailableRegions.add(region)
+    for (const { name } of this.#servers) {
       const half = this.#random.next() < 0.5 ? one : other
       half.add(name)
     }
     this.#world.fault('split', [...one].join(' '))
-    this.#separate([...one], [...other], LONGEST_SPLIT_MS)
+    this.#later([this.#separate([...one], [...other]), this.#record('impaired')], LONGEST_SPLIT_MS)
   }
 
-  #separate(some: readonly string[], others: readonly string[], longestMs: number): void {
+  /** Returns the function that reconnects the two groups. */
+  #separate(some: readonly string[], others: readonly string[]): () => void {
     const { links } = this.#world
     const directions = some.flatMap((a) => others.flatMap((b) => [[a, b] as const, [b, a] as const]))
     for (const [from, to] of directions) links.block(from, to)
-    this.#later(() => {
+    return () => {
       for (const [from, to] of directions) links.unblock(from, to)
-    }, longestMs)
+    }
   }
 
   /** Isolates a site's servers and replicas from those of the other sites. */
   #cutOffSite(site: DataCenter): void {
-    const { health, scheduler, unavailableRegions } = this.#world
+    const { health, scheduler } = this.#world
     if (health.sites.isIsolated(site)) return
     this.#world.fault('site cut off', site)
-    // From inside the site, all other regions look unavailable.
-    for (const { region } of this.#servers) unavailableRegions.add(region)
     health.sites.cutOff(site, scheduler.nowMs)
     const hintDelayMs = () => this.#random.next() * health.faults.lag.remoteMs
-    this.#later(() => health.sites.reconnect(site, scheduler.nowMs, hintDelayMs), LONGEST_SPLIT_MS)
+    const reconnect = () => health.sites.reconnect(site, scheduler.nowMs, hintDelayMs)
+    // From inside the site, all other regions look unavailable.
+    this.#later([reconnect, this.#recordLostQuorums(), this.#record('unreachable')], LONGEST_SPLIT_MS)
+  }
+
+  /** If two sites are isolated, the third one is cut off too. */
+  #recordLostQuorums(): () => void {
+    const { sites } = this.#world.health
+    const cutOff = this.#servers.filter(({ dc }) => !sites.hasQuorum(dc))
+    return this.#record('impaired', cutOff)
   }
 
   #lose({ site }: PlannedLoss): void {
@@ -215,6 +223,7 @@ export class WorldFaults {
     this.#afterNextWrite(site, () => {
       this.#world.fault('site lost', site)
       health.sites.lose(site, scheduler.nowMs)
+      this.#ends.add(this.#recordLostQuorums())
       this.#loseServers(this.#servers.filter(({ dc }) => dc === site))
     })
   }
@@ -249,16 +258,20 @@ export class WorldFaults {
     const { health } = this.#world
     this.#world.fault(fault, centers.join(' '))
     for (const dc of centers) health.out.add(dc)
-    // Only an outage that spares other servers makes a server unhealthy.
-    for (const { dc, region } of this.#servers)
-      if (centers.length === 1 && centers.includes(dc)) this.#world.unavailableRegions.add(region)
-    this.#later(() => {
+    const restore = () => {
       for (const dc of centers) health.out.delete(dc)
-    })
+    }
+    const affected = this.#servers.filter(({ dc }) => centers.includes(dc))
+    this.#later([restore, this.#record(fault === 'database outage' ? 'store outage' : 'impaired', affected)])
   }
 
-  /** Ends a fault after a random delay, or when `heal` is called. */
-  #later(end: () => void, longestMs = LONGEST_MS): void {
+  #record(effect: Effect, servers = this.#servers): () => void {
+    return this.#world.faultLog.begin(effect, servers)
+  }
+
+  /** Runs the steps that end a fault after a random delay, or when `heal` is called. */
+  #later(steps: readonly (() => void)[], longestMs = LONGEST_MS): void {
+    const end = () => steps.forEach((step) => step())
     this.#ends.add(end)
     this.#world.scheduler.after(between(this.#random, SHORTEST_MS, longestMs), () => {
       if (this.#ends.delete(end)) end()

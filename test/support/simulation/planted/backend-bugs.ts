@@ -286,6 +286,21 @@ const SERVER_BUGS: readonly PlantedBug[] = [
     },
   },
   {
+    name: 'a wrong clock fails the health check',
+    rule: 'a server was unhealthy without a fault of its own',
+    runsInCi: true,
+    plan: { ...FEW_CLIENTS, worldFaults: ['clock jump'], worldFaultEveryMs: 5_000 },
+    plant: () => ({
+      registry: (registry, { runtime }) =>
+        withMethods(registry, {
+          async read() {
+            if (Math.abs(runtime.clock.systemLeadMs()) > 5_000) throw new Error('the leases are not current')
+            return registry.read()
+          },
+        }),
+    }),
+  },
+  {
     name: 'a server trusts its clock after a jump',
     rule: 'a session was reported as expired too early',
     plan: { ...EXPIRING, worldFaults: ['clock jump'], worldFaultEveryMs: 3_000 },

@@ -85,7 +85,7 @@ export class SimServerRegistry implements ServerRegistry {
   renewLease(server: ServerLease, forMs: number): Promise<void> {
     const last = toLastRenewalRow(server)
     return this.#statement('write', (nowMs) => {
-      this.#put(toLeaseRow(server), nowMs, nowMs + forMs, server.descriptor.problem !== undefined)
+      this.#put(toLeaseRow(server), nowMs, nowMs + forMs)
       if (last) this.#put(last, nowMs, Infinity)
     })
   }
@@ -105,12 +105,11 @@ export class SimServerRegistry implements ServerRegistry {
     return this.#statement('conditional write', (nowMs) => this.#put(row, nowMs, Infinity))
   }
 
-  #put(row: RegistryRow, nowMs: number, endsAtMs: number, isUnhealthy = false): void {
+  #put(row: RegistryRow, nowMs: number, endsAtMs: number): void {
     const { table } = this.#deps
     const before = table.get(row.name)
     const hadGap = before ? before.hadGap || before.endsAtMs <= nowMs : nowMs > FIRST_LEASE_MS
-    // The other servers ignore an unhealthy server's lease, as if it had expired.
-    table.set(row.name, { ...row, endsAtMs, hadGap: hadGap || isUnhealthy })
+    table.set(row.name, { ...row, endsAtMs, hadGap })
   }
 
   #statement<T>(kind: StatementKind, execute: (nowMs: number) => T): Promise<T> {

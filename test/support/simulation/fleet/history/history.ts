@@ -90,9 +90,9 @@ export interface Tolerance {
   readonly mayListsLag: boolean
   /** The maximum time that a server spends on a request. The server reads its clock when the request begins. */
   readonly requestMs: number
-  /** The regions that servers may have legitimately considered unavailable. */
-  readonly unavailableRegions: ReadonlySet<string>
-  /** The regions whose lease in the registry expired at some point. */
+  /** Returns the regions that an injected fault can have made unavailable at this time. */
+  readonly unavailableRegions: (atMs: number) => ReadonlySet<string>
+  /** The regions whose lease expired at some point, or was ignored because a fault had made its server unhealthy. */
   readonly lapsedRegions: ReadonlySet<string>
   /** When fault injection ended. */
   readonly healedMs: number

@@ -19,8 +19,8 @@ const DRAIN_CACHE_MS = 15_000
 /**
  * Every relocation needs one of these causes:
  * - An operator requested the relocation or drained the region.
- * - The region's lease expired, or its server was unhealthy.
- * - The region appeared unavailable while the user had a start request in flight or a feed open.
+ * - The region had a fault at the time, and its lease lapsed.
+ * - The region had a fault while the user had a start request in flight or a feed open.
  * - The session had a feed open, and returned to a region that a failover or drain may have taken it from.
  */
 function* checkReasons(history: HistoryIndex, sessionId: string): Findings {
@@ -35,12 +35,13 @@ function* checkReasons(history: HistoryIndex, sessionId: string): Findings {
         input.to === relocation.to &&
         startedMs <= relocation.atMs + tolerance.skewMs,
     )
+    const hasFault = tolerance.unavailableRegions(relocation.atMs).has(relocation.from)
     const isRescued =
-      tolerance.unavailableRegions.has(relocation.from) &&
+      hasFault &&
       (history.mayHaveFeed(sessionId, relocation.atMs, tolerance.skewMs) ||
         history.findStarts(userId).some((start) => mayBeInFlight(start, relocation.atMs, tolerance)))
     const isEvacuated =
-      tolerance.lapsedRegions.has(relocation.from) ||
+      (hasFault && tolerance.lapsedRegions.has(relocation.from)) ||
       wasDrained(history, relocation.from, relocation.atMs, tolerance.skewMs)
     const isReturn =
       homes.has(relocation.to) && history.mayHaveFeed(sessionId, relocation.atMs, tolerance.skewMs)

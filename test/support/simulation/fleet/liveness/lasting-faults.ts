@@ -11,14 +11,17 @@ export function startWithFault(world: FleetWorld, server: FleetServer, fault: Pl
   const { name, onset, atMs, downMs, upMs } = fault
   const setFault = faultSwitches(world, server, fault)[name]
 
+  let recordEnd: (() => void) | undefined
   const turnOn = () => {
     trace.add('world', `the fault of ${server.name} is on`)
     setFault(true)
+    if (fault.offsetMs === undefined) recordEnd = world.faultLog.begin('impaired', [server])
     if (downMs !== undefined) scheduler.after(downMs, turnOff)
   }
   const turnOff = () => {
     trace.add('world', `the fault of ${server.name} is off`)
     setFault(false)
+    recordEnd?.()
     if (upMs !== undefined) scheduler.after(upMs, turnOn)
   }
 

@@ -97,6 +97,7 @@ export class PresenceFleet {
     this.#world.fault(this.#failure)
     this.#origins.splice(this.#origins.indexOf(origin), 1)
 
+    const endFault = this.#world.faultLog.begin('impaired', [server])
     if (this.#failure === 'server freeze') simProcess?.pause()
     else if (this.#failure === 'server crash') simProcess?.kill()
     else void server.stop()
@@ -106,6 +107,7 @@ export class PresenceFleet {
     await this.#runFor(FAILURE_MS)
 
     if (this.#failure === 'server freeze') simProcess?.resume()
+    endFault()
     this.#origins.push(origin)
     await this.#runFor(STARTUP_MS)
   }
