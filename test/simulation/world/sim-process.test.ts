@@ -38,6 +38,17 @@ describe('a simulated process', () => {
     expect(steps).toEqual(['timer at 50', 'response at 50'])
   })
 
+  it('[SIM-14] stops its monotonic clock and its timers while suspended', async () => {
+    const { scheduler, simProcess } = world()
+    const steps: string[] = []
+    for (const ms of [10, 60])
+      simProcess.arm(ms, () => steps.push(`${simProcess.nowMs} at ${scheduler.nowMs}`))
+    scheduler.after(5, () => simProcess.suspend())
+    scheduler.after(35, () => simProcess.resume())
+    await scheduler.runUntil(100)
+    expect(steps).toEqual(['10 at 40', '60 at 90'])
+  })
+
   it('[SIM-14] discards its queued input if it is killed while paused', async () => {
     const { scheduler, simProcess } = world()
     const steps: string[] = []

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { checkFleetSeed } from '#support/simulation/fleet/fleet-seeds.ts'
 import { livenessPlan } from '#support/simulation/fleet/liveness/liveness-plan.ts'
-import type { PlannedFault } from '#support/simulation/fleet/liveness/planned-server.ts'
+import { isClusterFault, type PlannedFault } from '#support/simulation/fleet/liveness/planned-server.ts'
 
 const HOUR_MS = 3_600_000
 const LATER = { onset: 'while running', atMs: 15_000 } as const
@@ -22,6 +22,32 @@ it.each(FAULTS)(
       { name: 'main', region: 'main', dc: 'dc1', fault },
       { name: 'eu', region: 'eu', dc: 'dc2' },
       { name: 'us', region: 'us', dc: 'dc3' },
+    ])
+
+    const { violations } = await checkFleetSeed(1, { seconds: 0, twice: false, plan })
+    expect(violations).toEqual([])
+  },
+)
+
+const STORE_FAULTS: PlannedFault[] = [
+  { name: 'clock drift', onset: 'while running', atMs: 1_000, offsetMs: 6_500 },
+  {
+    name: 'cluster clock corrected after boot',
+    onset: 'from boot',
+    atMs: 0,
+    offsetMs: 2 * HOUR_MS,
+    downMs: 15_000,
+  },
+  { ...LATER, name: 'all clocks jump', offsetMs: 2 * HOUR_MS },
+  { ...LATER, name: 'cluster suspended', atMs: 35_000, downMs: 60_000 },
+]
+
+it.each(STORE_FAULTS)(
+  '[SIM-42] players keep playing if the fault "$name" includes the store',
+  async (fault) => {
+    const plan = livenessPlan([
+      { name: 'main', region: 'main', dc: 'dc1', fault: { ...fault, isClockShared: true } },
+      { name: 'eu', region: 'eu', dc: 'dc2', fault: isClusterFault(fault.name) ? fault : undefined },
     ])
 
     const { violations } = await checkFleetSeed(1, { seconds: 0, twice: false, plan })

@@ -26,7 +26,9 @@ export class FalseAlarms {
       const { problem } = health
       if (problem) {
         if (!this.#hadFault(server, wasHealthy ? AFTERMATH_MS : RECOVERY_MS))
-          return this.#fail(`${server.name} ${wasHealthy ? 'reported' : 'still had'} the problem "${problem}"`)
+          return this.#fail(
+            `${server.name} ${wasHealthy ? 'reported' : 'still had'} the problem "${problem}"`,
+          )
 
         this.unhealthyRegions.add(server.region)
         this.#world.scheduler.after(POLL_MS, this.#world.faultLog.begin('unreachable', [server]))

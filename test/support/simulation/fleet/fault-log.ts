@@ -49,7 +49,10 @@ export class FaultLog {
 
   /** Returns the regions that could seem unavailable at any time in the interval. */
   unavailableRegions(fromMs: number, toMs = Infinity): Set<string> {
-    const servers = [...this.affected('impaired', fromMs, toMs), ...this.affected('unreachable', fromMs, toMs)]
+    const servers = [
+      ...this.affected('impaired', fromMs, toMs),
+      ...this.affected('unreachable', fromMs, toMs),
+    ]
     return new Set(servers.map(({ region }) => region))
   }
 }

@@ -82,6 +82,7 @@ interface RegionListBody {
 
 interface Running {
   readonly simProcess: SimProcess
+  readonly runtime: Runtime
   readonly composed: ComposedServer
   readonly http: SimHttpServer
   readonly repository: SessionRepository
@@ -154,6 +155,11 @@ export class FleetServer {
     return this.#running?.simProcess
   }
 
+  /** How far the server's time is ahead of the store's clock. It is zero while the server is down. */
+  get timeErrorMs(): number {
+    return this.#running ? this.#running.runtime.wallNowMs() - this.#storeNowMs() : 0
+  }
+
   /** Destroys the machine, so the server never restarts. */
   lose(): void {
     this.#isLost = true
@@ -214,7 +220,7 @@ export class FleetServer {
 
   #compose(simProcess: SimProcess): Running {
     const { scheduler, seed, plan, database, health, crashes, injectedFaults, network } = this.#world
-    const healthy = busy(simRuntime({ scheduler, seed, simProcess, clock: this.clock }), this)
+    const healthy = busy(simRuntime({ scheduler: simProcess, seed, simProcess, clock: this.clock }), this)
     const runtime = this.#sabotage.runtime?.(healthy) ?? healthy
     this.#setInitialTime(runtime)
     const log = this.#world.logger(this.name)
@@ -252,7 +258,12 @@ export class FleetServer {
     const client = network.client(simProcess)
     const address = `${this.name}:${MESH_PORT}`
     const { mesh, registry: table } = this.#world
-    const registry = new SimServerRegistry({ ...connection, table, storeNowMs: () => this.#storeNowMs() })
+    const registry = new SimServerRegistry({
+      ...connection,
+      table,
+      storeNowMs: () => this.#storeNowMs(),
+      clockErrorMs: () => this.#world.storeClockErrorMs,
+    })
     const playerTables = new SimPlayerTables(
       this.#world.players,
       plan.consistency,
@@ -290,7 +301,9 @@ export class FleetServer {
       openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
       detectPublicUrl: async () => this.origin,
       metrics: {
-...noMetrics, observe: (gauges) => this.#world.falseAlarms.watch(this, simProcess, gauges.health) },
+        ...noMetrics,
+        observe: (gauges) => this.#world.falseAlarms.watch(this, simProcess, gauges.health),
+      },
       reportDiscard,
       acceptWebSocket: acceptSimSocket,
       credentials: CLUSTER_CREDENTIALS,
@@ -301,6 +314,7 @@ export class FleetServer {
     const http = serveInMemory(createApp(appDeps))
     return {
       simProcess,
+      runtime,
       repository,
       composed,
       http: this.#sabotage.http?.(http, server) ?? http,
@@ -308,15 +322,16 @@ export class FleetServer {
     }
   }
 
+  /** Servers follow the store's clock, so each one misreads it by its machine's skew. They would otherwise have no skew. */
   #storeNowMs(): number {
-    return this.clock.trueMs() + this.#world.storeClockErrorMs
+    return this.clock.wallMs() - this.clock.errorMs + this.#world.storeClockErrorMs
   }
 
   /** A real server does this while it opens the store, which takes no time in the simulation. */
   #setInitialTime(runtime: Runtime): void {
     const { registry, scheduler } = this.#world
     const store = { leadMs: this.#storeNowMs() - runtime.wallNowMs(), errorMs: 0 }
-    setInitialTime(runtime, store, readRegistry(registry, scheduler.nowMs))
+    setInitialTime(runtime, store, readRegistry(registry, scheduler.nowMs + this.#world.storeClockErrorMs))
   }
 
   #config(): ServerConfig {

@@ -4,6 +4,7 @@ import { REQUEST_ID_HEADER, SESSION_ID_HEADER } from '#src/platform/http/headers
 import type { OutgoingRequest } from '#src/backend/regions/ports.ts'
 import { Links } from '#src/lab/simulator/world/links.ts'
 import { EPOCH_MS, Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import type { SimClock } from '../world/sim-clock.ts'
 import { SimNetwork } from '../world/sim-network.ts'
 import { type Counts, Tally, Trace, type Violation } from '#src/lab/simulator/world/trace.ts'
 import { CrashPlan, DatabaseHealth } from './database/faults.ts'
@@ -81,14 +82,15 @@ export class FleetWorld {
   readonly registry: RegistryTable = new Map()
   readonly players = new PlayerDatabase(() => this.trueMs)
   readonly matches = new MatchTables()
-  readonly database = new SimDatabase()
+  readonly database = new SimDatabase(() => this.storeClockErrorMs)
   readonly queue: StatementQueue
   readonly health: DatabaseHealth
   readonly history = new History()
   readonly live = new LiveHistory()
   readonly injectedFaults = new Tally()
   readonly crashPointsHit = new Tally()
-  storeClockErrorMs = 0
+  /** Set if the store runs on a server's machine, and so shares the faults of its clock. */
+  storeClock: SimClock | undefined
   /** The region that has permanently lost its only server, and the time of the loss. */
   lost: { readonly region: string; readonly atMs: number } | undefined
   /** Called when a client's write is acknowledged. `server` is the name of the server that performed the write. */
@@ -131,6 +133,10 @@ export class FleetWorld {
   /** The wall-clock time without any skew. */
   get trueMs(): number {
     return EPOCH_MS + this.scheduler.nowMs
+  }
+
+  get storeClockErrorMs(): number {
+    return this.storeClock?.errorMs ?? 0
   }
 
   /** Stops early once `isDone` returns true. */

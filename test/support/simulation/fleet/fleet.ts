@@ -244,7 +244,8 @@ class SessionFleet {
   }
 
   #report(): FleetResult {
-    const { scheduler, database, plan, history, registry, lost, live, players, faultLog, falseAlarms } = this.#world
+    const { scheduler, database, plan, history, registry, lost, live, players, faultLog, falseAlarms } =
+      this.#world
     const skewMs = plan.skewMs + CLOCK_TOLERANCE_MS
     const view = { replicas: this.#world.health.sites.survivingReplicas, nowMs: scheduler.nowMs }
     const final = new FinalState(database, plan, view, history.operations)
@@ -275,7 +276,9 @@ class SessionFleet {
           mayListsLag: plan.consistency !== 'QUORUM',
           requestMs: REQUEST_MS + STATEMENT_MS,
           unavailableRegions: (atMs) => faultLog.unavailableRegions(atMs - AFTERMATH_MS, atMs + skewMs),
-          lapsedRegions: lapsedRegions(registry, regions, scheduler.nowMs).union(falseAlarms.unhealthyRegions),
+          lapsedRegions: lapsedRegions(registry, regions, scheduler.nowMs).union(
+            falseAlarms.unhealthyRegions,
+          ),
           healedMs: this.#healedMs,
           ...(lost && {
             lost: {

@@ -154,6 +154,7 @@ type LivenessRule =
   | 'a prompt player lost a turn'
   | 'a healthy server was not ready'
   | 'a server did not recover from a clock jump'
+  | "a server's time was wrong"
 
 type MatchRule =
   | 'a write of a row expires before an earlier one'

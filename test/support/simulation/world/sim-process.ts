@@ -5,6 +5,9 @@ import { SteadyClock } from '#src/base/steady-clock.ts'
 import type { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 import type { SimClock } from './sim-clock.ts'
 
+/** After a suspension, rounding can leave a timer a delay that is too short to advance the scheduler. */
+const MIN_DELAY_MS = 1e-6
+
 /**
  * One incarnation of a process. Every timer, response and request reaches the process through `deliver`. A dead process
  * receives nothing, so its pending work never continues. While a process is paused, its events are queued.
@@ -17,6 +20,8 @@ export class SimProcess {
   readonly #onDeath = new Set<() => void>()
   #state: 'running' | 'paused' | 'dead' = 'running'
   #deferred: (() => void)[] = []
+  #suspendedAtMs: number | undefined
+  #suspendedForMs = 0
 
   constructor(name: string, scheduler: Scheduler, incarnation = 0) {
     this.name = name
@@ -32,6 +37,11 @@ export class SimProcess {
     return this.#state === 'running'
   }
 
+  /** The monotonic time, which omits suspensions. */
+  get nowMs(): number {
+    return (this.#suspendedAtMs ?? this.#scheduler.nowMs) - this.#suspendedForMs
+  }
+
   deliver(fire: () => void): void {
     if (this.#state === 'running') fire()
     else if (this.#state === 'paused') this.#deferred.push(fire)
@@ -40,8 +50,13 @@ export class SimProcess {
   readonly arm: SetTimer = (ms, fire) => {
     // A canceled event stays in the scheduler until it is due, and must not retain the callback.
     let pending: typeof fire | undefined = fire
-    const cancel = this.#scheduler.after(ms, () => {
-      this.deliver(() => pending?.())
+    const dueAtMs = this.nowMs + ms
+    const suspendedForMs = this.#suspendedForMs
+    let cancel = this.#scheduler.after(ms > 0 ? Math.max(ms, MIN_DELAY_MS) : 0, () => {
+      this.deliver(() => {
+        if (this.#suspendedForMs === suspendedForMs) pending?.()
+        else if (pending) cancel = this.arm(dueAtMs - this.nowMs, pending)
+      })
     })
     return () => {
       pending = undefined
@@ -69,16 +84,25 @@ export class SimProcess {
     if (this.#state === 'running') this.#state = 'paused'
   }
 
+  /** Like `pause`, but the monotonic clock and the timers stop too, as they do while Linux sleeps. */
+  suspend(): void {
+    this.pause()
+    this.#suspendedAtMs ??= this.#scheduler.nowMs
+  }
+
   /** Simulates SIGCONT. Everything that arrived during the pause is delivered, each as a separate event. */
   resume(): void {
     if (this.#state !== 'paused') return
     this.#state = 'running'
+    if (this.#suspendedAtMs !== undefined) this.#suspendedForMs += this.#scheduler.nowMs - this.#suspendedAtMs
+    this.#suspendedAtMs = undefined
     for (const fire of this.#deferred.splice(0)) this.#scheduler.after(0, () => this.deliver(fire))
   }
 }
 
 interface SimRuntimeDeps {
-  readonly scheduler: Scheduler
+  /** The source of monotonic time. Pass the process itself if it can be suspended. */
+  readonly scheduler: Pick<Scheduler, 'nowMs'>
   readonly seed: number
   readonly simProcess: SimProcess
   readonly clock: SimClock

@@ -8,8 +8,6 @@ export interface Mutation {
   readonly cells?: Cells
   /** The time at which each replica receives the mutation. Read repair can make these times earlier. */
   readonly visibleAtMs: number[]
-  /** When the mutation's TTL expires. */
-  readonly expiresAtMs?: number
 }
 
 /** Rows are compacted when they have more mutations than this. */
@@ -33,10 +31,8 @@ export class ReplicatedRow {
    * quorum reads are monotonic.
    */
   read(replicas: readonly number[], nowMs: number): Cells | undefined {
-    const visible = this.#mutations.filter(
-      ({ visibleAtMs, expiresAtMs }) =>
-        (expiresAtMs === undefined || nowMs < expiresAtMs) &&
-        replicas.some((replica) => (visibleAtMs[replica] ?? Infinity) <= nowMs),
+    const visible = this.#mutations.filter(({ visibleAtMs }) =>
+      replicas.some((replica) => (visibleAtMs[replica] ?? Infinity) <= nowMs),
     )
     if (replicas.length > 1) for (const { visibleAtMs } of visible) deliverTo(visibleAtMs, replicas, nowMs)
     return mergeMutations(visible)
@@ -61,9 +57,9 @@ function isEverywhere(visibleAtMs: readonly number[], nowMs: number): boolean {
 }
 
 function covers(later: Mutation, earlier: Mutation): boolean {
-  const { cells, expiresAtMs } = later
+  const { cells } = later
   if (cells === undefined) return true
-  if (earlier.cells === undefined || expiresAtMs !== undefined) return false
+  if (earlier.cells === undefined) return false
   return Object.keys(earlier.cells).every((name) => cells[name] !== undefined)
 }
 

@@ -39,6 +39,12 @@ export class SimDatabase {
   readonly #relocations = new ReplicatedTable()
   readonly #markers = new ReplicatedTable()
   readonly #markerWrites = new Map<string, { readonly atMs: number; readonly timestampUs: number }[]>()
+  readonly #clockErrorMs: () => number
+
+  /** TTLs follow the database's own clock, even if it is wrong. */
+  constructor(clockErrorMs = () => 0) {
+    this.#clockErrorMs = clockErrorMs
+  }
 
   user(userId: string): UserPartition {
     let user = this.#users.get(userId)
@@ -68,8 +74,9 @@ export class SimDatabase {
       }
       case 'session_keep_alives': {
         const { sessionId, seenAtMs, ttlSeconds } = row
-        const expiry = { timestampUs: seenAtMs * MICROSECONDS, expiresAtMs: nowMs + ttlSeconds * 1000 }
-        return this.#keepAlives.put(sessionId, ONLY, { ...expiry, cells: { seenAtMs }, visibleAtMs }, nowMs)
+        const cells = { seenAtMs, expiresAtMs: nowMs + this.#clockErrorMs() + ttlSeconds * 1000 }
+        const mutation = { timestampUs: seenAtMs * MICROSECONDS, cells, visibleAtMs }
+        return this.#keepAlives.put(sessionId, ONLY, mutation, nowMs)
       }
       case 'session_owners':
         return put(this.#owners, row.sessionId, ONLY, { userId: row.userId, writtenAtUs: timestampUs })
@@ -211,7 +218,8 @@ export class SimDatabase {
   }
 
   keepAlive(sessionId: string, { replicas, nowMs }: ReadView): number | undefined {
-    return number(this.#keepAlives.get(sessionId, ONLY, replicas, nowMs)?.['seenAtMs'])
+    const { seenAtMs, expiresAtMs } = this.#keepAlives.get(sessionId, ONLY, replicas, nowMs) ?? {}
+    return nowMs + this.#clockErrorMs() < Number(expiresAtMs) ? number(seenAtMs) : undefined
   }
 
   /** Returns a session's relocations, newest first. */

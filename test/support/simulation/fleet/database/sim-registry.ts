@@ -72,6 +72,8 @@ interface SimRegistryDeps extends StatementDeps {
   readonly table: RegistryTable
   readonly link?: StoreLink
   readonly storeNowMs?: () => number
+  /** Leases expire by the store's clock, even if it is wrong. */
+  readonly clockErrorMs?: () => number
 }
 
 /** One server's connection to the registry. Calls fail while the server cannot reach a quorum. */
@@ -113,8 +115,8 @@ export class SimServerRegistry implements ServerRegistry {
   }
 
   #statement<T>(kind: StatementKind, execute: (nowMs: number) => T): Promise<T> {
-    const { link, simProcess } = this.#deps
-    const statement = () => runStatement(this.#deps, execute)
+    const { link, simProcess, clockErrorMs = () => 0 } = this.#deps
+    const statement = () => runStatement(this.#deps, (nowMs) => execute(nowMs + clockErrorMs()))
     return link ? link.send(simProcess, kind, statement) : statement()
   }
 }

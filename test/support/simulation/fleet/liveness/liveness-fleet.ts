@@ -4,15 +4,19 @@ import { testQueues } from '#support/memory-matches.ts'
 import { pick } from '../fleet-plan.ts'
 import { FleetServer, NO_STUDIO, type Sabotage, serverOrigin, type Studio } from '../fleet-server.ts'
 import { type FleetResult, type FleetWorld, matchResult } from '../fleet-world.ts'
+import { ClusterTime } from './cluster-time.ts'
 import { FailoverClient } from './failover-client.ts'
 import { startWithFault } from './lasting-faults.ts'
 import { type Game, LivenessHistory, type Role } from './liveness-history.ts'
 import { LivenessPlayer, type PlayerOptions } from './liveness-player.ts'
 import { type Action, LIVENESS_RULES } from './liveness-rules.ts'
 import {
-  CORRECTED_FAULTS,
+  CLOCK_FAULTS,
+  CLUSTER_FAULTS,
   describeServers,
   hasFault,
+  INTERRUPTIONS,
+  lastChangeMs,
   MESH_FAULTS,
   type PlannedServer,
 } from './planned-server.ts'
@@ -21,7 +25,7 @@ const STARTUP_MS = 6_000
 /** New players arrive until well after the last fault has begun, and a failed server's lease has expired. */
 const LAST_ARRIVAL_MS = 75_000
 const ARRIVAL_INTERVAL_MS = 5_000
-/** A server counts as healthy this long after its clock was corrected. */
+/** A server counts as healthy this long after an interruption. */
 const RECOVERY_MS = 20_000
 const LONGEST_TASK_MS = 2_000
 const MAX_MOVES = 5
@@ -33,6 +37,8 @@ export class LivenessFleet {
   readonly #sabotage: Sabotage
   readonly #random: RandomStream
   readonly #history: LivenessHistory
+  readonly #time: ClusterTime
+  readonly #machines = new Map<string, FleetServer>()
   readonly #prober: FailoverClient<never>
 
   constructor(world: FleetWorld, servers: readonly PlannedServer[], sabotage: Sabotage) {
@@ -40,10 +46,9 @@ export class LivenessFleet {
     this.#servers = servers
     this.#sabotage = sabotage
     this.#random = world.random('games')
-    this.#history = new LivenessHistory(
-      world,
-      servers.flatMap(({ fault }) => fault ?? []),
-    )
+    const faults = servers.flatMap(({ fault }) => fault ?? [])
+    this.#time = new ClusterTime(faults)
+    this.#history = new LivenessHistory(world, faults, this.#time)
     this.#prober = new FailoverClient(world, 'prober', [])
   }
 
@@ -58,8 +63,9 @@ export class LivenessFleet {
     for (const { name } of this.#healthy)
       void this.#player({ userId: `idle-at-${name}`, origins: [serverOrigin(name)] }).connect()
 
-    for (let round = 1; scheduler.nowMs < LAST_ARRIVAL_MS || history.hasOpenDuties; round++) {
-      if (scheduler.nowMs < LAST_ARRIVAL_MS) {
+    const lastArrivalMs = Math.max(LAST_ARRIVAL_MS, this.#time.rightAgainAtMs + 2 * ARRIVAL_INTERVAL_MS)
+    for (let round = 1; scheduler.nowMs < lastArrivalMs || history.hasOpenDuties; round++) {
+      if (scheduler.nowMs < lastArrivalMs && !this.#time.isSuspended(scheduler.nowMs)) {
         void this.#playGame(round)
         this.#startThroughMains(round)
       }
@@ -74,10 +80,14 @@ export class LivenessFleet {
 
   /** The servers that are healthy now, and stay healthy. */
   get #healthy(): PlannedServer[] {
+    const { nowMs } = this.#world.scheduler
     return this.#servers.filter((server) => {
-      if (!server.fault) return true
-      const { atMs, downMs = 0 } = server.fault
-      return hasFault(server, CORRECTED_FAULTS) && this.#world.scheduler.nowMs >= atMs + downMs + RECOVERY_MS
+      const { fault } = server
+      if (!fault) return true
+      if (hasFault(server, INTERRUPTIONS)) return nowMs >= lastChangeMs(fault) + RECOVERY_MS
+
+      const isUp = fault.onset !== 'from a restart' || nowMs >= fault.atMs + STARTUP_MS
+      return isUp && hasFault(server, [...CLOCK_FAULTS, ...CLUSTER_FAULTS])
     })
   }
 
@@ -86,6 +96,7 @@ export class LivenessFleet {
     for (const { fault, ...location } of this.#servers) {
       const main = location.region !== 'main' && { mainUrl: serverOrigin('main') }
       const server = new FleetServer(this.#world, { ...location, ...main }, this.#sabotage, studio)
+      this.#machines.set(server.name, server)
       if (fault) startWithFault(this.#world, server, fault)
       else server.start()
     }
@@ -140,7 +151,9 @@ export class LivenessFleet {
   }
 
   #opponentRoles(): Role[] {
-    const healthyCount = this.#servers.filter(({ fault }) => !fault).length
+    const healthyCount = this.#servers.filter(
+      (server) => !server.fault || hasFault(server, CLUSTER_FAULTS),
+    ).length
     if (healthyCount === this.#servers.length) return ['settled']
 
     // With one healthy server, both sides of a broken mesh look alike, so neither knows to send its players away.
@@ -161,9 +174,14 @@ export class LivenessFleet {
     }
   }
 
-  async #probe({ name, fault }: PlannedServer): Promise<void> {
+  async #probe(server: PlannedServer): Promise<void> {
+    const { name, fault } = server
+    const { scheduler } = this.#world
+    const sentAtMs = scheduler.nowMs
+    this.#history.recordTime(server, this.#machines.get(name)?.timeErrorMs ?? 0)
+
     const response = await this.#prober.sendOnce(serverOrigin(name), { method: 'GET', path: '/ready' })
-    if (response?.status !== 200)
+    if (response?.status !== 200 && !this.#time.isSuspended(sentAtMs, scheduler.nowMs))
       this.#history.recordUnready(name, fault !== undefined, response?.body ?? 'no response')
   }
 

@@ -3,8 +3,9 @@ import { Tally, type Violation } from '#src/lab/simulator/world/trace.ts'
 import type { WebhookBody } from '../async/async-history.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 import type { FleetRule } from '../rules.ts'
-import { type GameState, type QueueName, TURN_MS } from './liveness-rules.ts'
-import type { PlannedFault } from './planned-server.ts'
+import type { ClusterTime } from './cluster-time.ts'
+import { type GameState, type QueueName } from './liveness-rules.ts'
+import type { PlannedFault, PlannedServer } from './planned-server.ts'
 
 /** What the cluster owes the players and the studio. A cluster whose only faults are dead servers meets these limits. */
 export const DUTIES = {
@@ -25,6 +26,8 @@ export const DUTIES = {
   result: { limitMs: 40_000, rule: 'a result was not delivered in time' },
 } as const satisfies Record<string, { limitMs: number; rule: FleetRule }>
 type DutyName = keyof typeof DUTIES
+/** These duties rely on stored reminders, so they can wait for the servers to adopt a new time. */
+const SWEPT_DUTIES = new Set<DutyName>(['unattended timer', 'deadline', 'notification', 'result'])
 
 /** No limit starts to run until this long after a fault has begun. */
 const DETECTION_MS = 10_000
@@ -32,6 +35,8 @@ const DETECTION_MS = 10_000
 const FAILOVER_MS = 15_000
 /** Covers the skew of healthy clocks. */
 const EARLY_TOLERANCE_MS = 500
+/** A server whose time is further from the store's can reject valid tokens. */
+const MAX_TIME_ERROR_MS = 1_000
 /** The first turn begins at most this long before the match is committed. */
 const MAX_START_MS = 6_000
 
@@ -74,15 +79,17 @@ export class LivenessHistory {
   readonly fulfilled = new Tally()
   readonly #world: FleetWorld
   readonly #faults: readonly PlannedFault[]
+  readonly #time: ClusterTime
   readonly #duties = new Map<string, Duty>()
   /** The keys are user IDs. */
   readonly #games = new Map<string, Game>()
   /** The keys are match IDs. */
   readonly #turns = new Map<string, Turn | 'ended'>()
 
-  constructor(world: FleetWorld, faults: readonly PlannedFault[]) {
+  constructor(world: FleetWorld, faults: readonly PlannedFault[], time: ClusterTime) {
     this.#world = world
     this.#faults = faults
+    this.#time = time
     world.matches.onCommit = (table, _key, row) => {
       if (table === 'matches' && row) this.#commit(JSON.parse(row.data))
     }
@@ -138,11 +145,16 @@ export class LivenessHistory {
     this.#fail(rule, `${server}: ${response}`)
   }
 
+  recordTime({ name, fault }: PlannedServer, errorMs: number): void {
+    if (Math.abs(errorMs) > MAX_TIME_ERROR_MS && this.#time.mustBeRight(this.#nowMs, fault))
+      this.#fail("a server's time was wrong", `${name} was off by ${formatSeconds(errorMs)}`)
+  }
+
   get #nowMs(): number {
     return this.#world.scheduler.nowMs
   }
 
-  #allowanceMs({ fromMs, game }: Duty): number {
+  #allowanceMs({ name, fromMs, game }: Duty): number {
     const begun = this.#faults.filter(({ atMs }) => atMs <= this.#nowMs)
     // An intermittent fault can have begun again at any time, and a corrected one ends with a second jump or a restart.
     const detectionsMs = begun.map(({ atMs, downMs = 0, upMs }) => {
@@ -150,7 +162,8 @@ export class LivenessHistory {
       return changedAtMs + DETECTION_MS - fromMs
     })
     const failovers = game && game.opponentRole !== 'settled' ? begun.length : 0
-    return Math.max(0, ...detectionsMs) + failovers * FAILOVER_MS
+    const sweepDelayMs = SWEPT_DUTIES.has(name) ? this.#time.adoptionDelayMs(fromMs, this.#nowMs) : 0
+    return Math.max(sweepDelayMs, ...detectionsMs) + failovers * FAILOVER_MS
   }
 
   #commit(match: Match): void {
@@ -183,7 +196,7 @@ export class LivenessHistory {
       for (const userId of game.userIds) this.expect(`${game.queue} update`, turnName(userId, turn), game)
     if (!mover) return this.expect('task', subject, game)
 
-    this.expect(timerDuty(game), subject, game, TURN_MS[game.queue])
+    this.expect(timerDuty(game), subject, game, this.#time.longestTurnMs(game.queue, this.#nowMs))
     if (game.queue === 'async') this.expect('notification', subject, game)
   }
 
@@ -194,13 +207,15 @@ export class LivenessHistory {
   }
 
   #checkTimeout(game: Game, matchId: string, { turn, mover, earliestMs }: Turn): void {
-    const earlyMs = earliestMs + TURN_MS[game.queue] - this.#nowMs
+    const shortestMs = this.#time.shortestTurnMs(game.queue, earliestMs, this.#nowMs)
+    const earlyMs = earliestMs + shortestMs - this.#nowMs
     const isSelfInflicted = game.opponentRole === 'hostile' && mover === game.userIds[1]
     const detail = `${turnName(matchId, turn)} of ${mover}`
 
     if (earlyMs > EARLY_TOLERANCE_MS)
       this.#fail('a timer fired early', `${detail}, by ${formatSeconds(earlyMs)}`, game)
-    else if (turn < game.idleTurn && !isSelfInflicted) this.#fail('a prompt player lost a turn', detail, game)
+    else if (turn < game.idleTurn && !isSelfInflicted && shortestMs > 0)
+      this.#fail('a prompt player lost a turn', detail, game)
     else this.fulfilled.add(timerDuty(game))
   }
 

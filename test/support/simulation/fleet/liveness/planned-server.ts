@@ -1,8 +1,22 @@
 import type { DataCenter } from '../database/sites.ts'
 
 export const MESH_FAULTS = ['no mesh', 'no inbound mesh', 'no outbound mesh', 'flapping mesh'] as const
-/** The only faults that end. The server must then become healthy again. */
-export const CORRECTED_FAULTS = ['clock jump reversed', 'clock corrected by a restart'] as const
+/** A server keeps serving through these faults. */
+export const CLOCK_FAULTS = [
+  'clock ahead',
+  'clock behind',
+  'clock drift',
+  'clock jump reversed',
+  'clock corrected after boot',
+] as const
+/** These faults stop a server once. It must then become healthy again. */
+export const INTERRUPTIONS = ['clock corrected by a restart', 'suspended'] as const
+/** These faults change the cluster's time, because they include the store's machine. A run with one has no other fault. */
+export const CLUSTER_FAULTS = [
+  'all clocks jump',
+  'cluster clock corrected after boot',
+  'cluster suspended',
+] as const
 
 export const FAULT_NAMES = [
   'dead',
@@ -13,9 +27,9 @@ export const FAULT_NAMES = [
   'flapping store',
   'mostly paused',
   ...MESH_FAULTS,
-  'clock ahead',
-  'clock behind',
-  ...CORRECTED_FAULTS,
+  ...CLOCK_FAULTS,
+  ...INTERRUPTIONS,
+  ...CLUSTER_FAULTS,
 ] as const
 export type FaultName = (typeof FAULT_NAMES)[number]
 
@@ -30,6 +44,8 @@ export interface PlannedFault {
   readonly offsetMs?: number
   /** True if the store runs on the same machine, and so reports the same wrong time. */
   readonly isClockShared?: boolean
+  /** True if a suspension stops the monotonic clock, so that the server sees its wall clock jump. */
+  readonly stopsTimers?: boolean
   /** If set, the fault stops after this long. */
   readonly downMs?: number
   /** If set, the fault returns this long after each stop. */
@@ -46,6 +62,15 @@ export interface PlannedServer {
 
 export function hasFault({ fault }: PlannedServer, names: readonly FaultName[]): boolean {
   return fault !== undefined && names.includes(fault.name)
+}
+
+export function isClusterFault(name: FaultName): boolean {
+  return CLUSTER_FAULTS.some((other) => other === name)
+}
+
+/** Returns when the fault ends, or when it begins if it never ends. */
+export function lastChangeMs({ atMs, downMs = 0 }: PlannedFault): number {
+  return atMs + downMs
 }
 
 export function describeServers(servers: readonly PlannedServer[]): string {
