@@ -71,20 +71,26 @@ export class ReminderSweep {
   }
 
   async #followWhileAssigned(shard: string): Promise<void> {
-    const { isAssigned, background } = this.#deps
+    const { isAssigned, background, runtime } = this.#deps
+    let latestMs = 0
     while (await this.#pause()) {
-      if (isAssigned(shard)) await background.run(() => this.#follow(shard))
-      else this.#checkedUntilMs.delete(shard)
+      if (isAssigned(shard)) {
+        await background.run(() => this.#follow(shard, runtime.wallNowMs() < latestMs))
+        latestMs = 0
+      } else this.#checkedUntilMs.delete(shard)
+      latestMs = Math.max(latestMs, runtime.wallNowMs())
     }
   }
 
   /** Returns when the shard is reassigned or another server moves its cursor. */
-  async #follow(shard: string): Promise<void> {
+  async #follow(shard: string, wasTimeSetBack: boolean): Promise<void> {
     const { store, isAssigned, background } = this.#deps
     let saved = await background.withTimeout('normal', (deadline) =>
       store.read('match_cursors', shard, 'serial', deadline),
     )
     let cursor = saved?.data ?? this.#keyAgo(FIRST_LOOKBACK_MS)
+    // A saved cursor can be a minute old, so a short jump does not put it in the future.
+    if (wasTimeSetBack && cursor <= this.#keyAgo(0)) await this.#checkAhead(shard, this.#keyAgo(0))
     while (isAssigned(shard) && !background.stopped.aborted) {
       // The cursor is in the future if the time has been set back.
       if (!isReminderKey(cursor) || cursor > this.#keyAgo(0)) {
