@@ -91,7 +91,7 @@ async function* diagnose(config: ServerConfig, scanMs: number): AsyncGenerator<F
       skipSchemaUpgrade: true,
     })
     // Leave the store's background work to the servers.
-    store.setPolicy({ mayExpire: () => false, shouldRepair: () => false })
+    store.setPolicy({ expiryNowMs: () => 0, shouldRepair: () => false })
     await rejectUnfinishedImport(store.clusterValues)
     yield* checkDeployment(store, config, scanMs)
   } catch (error) {

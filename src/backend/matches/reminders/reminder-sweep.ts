@@ -74,10 +74,9 @@ export class ReminderSweep {
     const { isAssigned, background, runtime } = this.#deps
     let latestMs = 0
     while (await this.#pause()) {
-      if (isAssigned(shard)) {
-        await background.run(() => this.#follow(shard, runtime.wallNowMs() < latestMs))
-        latestMs = 0
-      } else this.#checkedUntilMs.delete(shard)
+      const follow = () => this.#follow(shard, runtime.wallNowMs() < latestMs).then(() => (latestMs = 0))
+      if (isAssigned(shard)) await background.run(follow)
+      else this.#checkedUntilMs.delete(shard)
       latestMs = Math.max(latestMs, runtime.wallNowMs())
     }
   }

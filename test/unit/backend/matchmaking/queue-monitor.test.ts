@@ -206,7 +206,7 @@ describe('the queue overview', () => {
 
   it('[MATCH-80] concurrent requests share one mesh query', async () => {
     let queries = 0
-    const queryReports = () => (queries++, NO_PEERS.queryReports())
+    const queryReports = () => (queries++, NO_PEERS.queryReports('queues', {}))
     const { appDeps } = memoryMatchmaking(
       manualRuntime().runtime,
       {},
