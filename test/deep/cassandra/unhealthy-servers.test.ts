@@ -40,7 +40,7 @@ const becomesUnhealthy = (server: Address, reason: string) =>
   )
 
 const warnsAboutClock = (server: { log(): string }) =>
-  eventually('the server warns about its clock', () => server.log().includes("differs from the store's"))
+  eventually('the server warns about its clock', () => server.log().includes('with NTP'))
 
 const doctorPrints = (line: RegExp) =>
   eventually(`doctor prints ${line.source}`, async () => line.test((await cluster.run(['doctor'])).stdout))
@@ -119,8 +119,8 @@ it('[HEALTH-5] both regions keep serving while their clocks drift away from thos
     }
 
   await Promise.all(regions.map(warnsAboutClock))
-  await matchStrangers(...regions)
   for (const server of regions) expect(server.log()).not.toContain('is unhealthy')
+  await matchStrangers(...regions)
 })
 
 it("[HEALTH-4] a server renews its lease, although the store's machine once wrote it in the future", async () => {
