@@ -19,8 +19,8 @@ export class SteadyClock {
   #systemOffsetMs: number
   #systemLeadMs = 0
   #lastNowMs = 0
-  /** The sum of the jumps that this clock has followed, and the time of the last one. */
-  #jumps = { totalMs: 0, atMs: 0 }
+  /** The sum of the jumps that this clock has followed, and when it forgets them. */
+  #jumps = { totalMs: 0, untilMs: 0 }
 
   constructor(sources: ClockSources) {
     this.#sources = sources
@@ -49,8 +49,8 @@ export class SteadyClock {
   }
 
   uncertaintyMs(): number {
-    const { totalMs, atMs } = this.#jumps
-    return Math.max(0, Math.ceil(totalMs - (this.#sources.elapsedMs() - atMs) / UNCERTAINTY_DECAY))
+    const remainingMs = (this.#jumps.untilMs - this.#sources.elapsedMs()) / UNCERTAINTY_DECAY
+    return Math.max(0, Math.ceil(Math.min(this.#jumps.totalMs, remainingMs)))
   }
 
   correct(byMs: number): void {
@@ -61,7 +61,9 @@ export class SteadyClock {
   /** Like `correct`, but the old time may have been the right one, so a jump ahead adds to the uncertainty. */
   followJump(byMs: number): void {
     this.correct(byMs)
-    const totalMs = Math.min(this.#jumps.totalMs, this.uncertaintyMs()) + byMs
-    this.#jumps = { totalMs, atMs: this.#sources.elapsedMs() }
+    const atMs = this.#sources.elapsedMs()
+    const totalMs =
+      byMs + Math.min(atMs < this.#jumps.untilMs ? this.#jumps.totalMs : 0, this.uncertaintyMs())
+    this.#jumps = { totalMs, untilMs: atMs + Math.abs(totalMs) * UNCERTAINTY_DECAY }
   }
 }

@@ -70,6 +70,14 @@ describe('a steady clock', () => {
     expect(clock.uncertaintyMs()).toBe(0)
   })
 
+  it('[HEALTH-20] does not take a jump ahead for the reversal of a jump back on the day before', () => {
+    const { clock, advance } = newClock()
+    clock.followJump(-HOUR_MS)
+    advance(24 * HOUR_MS)
+    clock.followJump(HOUR_MS)
+    expect(clock.uncertaintyMs()).toBe(HOUR_MS)
+  })
+
   it('[HEALTH-4] keeps no trace of a jump that it has followed in both directions', () => {
     const { clock, lowerBoundMs, trueMs } = newClock()
     clock.followJump(HOUR_MS)

@@ -33,6 +33,8 @@ const FIRST_LOOKBACK_MS = 24 * 3_600_000
 const RESET_LOOKBACK_MS = 3_600_000
 /** After the time is set back, all reminders are late, so those that were due within this time are checked at once. */
 const RESET_LOOKAHEAD_MS = 48 * 3_600_000
+/** Covers a jump back that is too short to put the saved cursor in the future. */
+const SHORT_JUMP_MS = 5 * IDLE_SAVE_INTERVAL_MS
 /** How long a reminder waits for a newer server or a fix, if this version cannot handle its match. The match's TTL ends the retries. */
 const POSTPONE_MS = 2 * 60_000
 
@@ -88,12 +90,11 @@ export class ReminderSweep {
       store.read('match_cursors', shard, 'serial', deadline),
     )
     let cursor = saved?.data ?? this.#keyAgo(FIRST_LOOKBACK_MS)
-    // A saved cursor can be a minute old, so a short jump does not put it in the future.
-    if (wasTimeSetBack && cursor <= this.#keyAgo(0)) await this.#checkAhead(shard, this.#keyAgo(0))
+    if (wasTimeSetBack && cursor <= this.#keyAgo(0)) await this.#checkAhead(shard, cursor, SHORT_JUMP_MS)
     while (isAssigned(shard) && !background.stopped.aborted) {
       // The cursor is in the future if the time has been set back.
       if (!isReminderKey(cursor) || cursor > this.#keyAgo(0)) {
-        if (isReminderKey(cursor)) await this.#checkAhead(shard, cursor)
+        if (isReminderKey(cursor)) await this.#checkAhead(shard, cursor, RESET_LOOKAHEAD_MS)
         cursor = this.#keyAgo(RESET_LOOKBACK_MS)
       }
       // Reading every bucket since a boot in 1970 would take days.
@@ -117,8 +118,8 @@ export class ReminderSweep {
     }
   }
 
-  async #checkAhead(shard: string, start: string): Promise<void> {
-    const end = reminderKey(parseReminder(start).dueAtMs + RESET_LOOKAHEAD_MS)
+  async #checkAhead(shard: string, start: string, ms: number): Promise<void> {
+    const end = reminderKey(parseReminder(start).dueAtMs + ms)
     for (let cursor = start; cursor < end && !this.#deps.background.stopped.aborted;) {
       const { due, next } = await this.#readPage(shard, cursor, end)
       await this.#checkAll(shard, due)
@@ -184,9 +185,10 @@ export class ReminderSweep {
    * this one expires. That is harmless, because the sweep has already passed it.
    */
   async #shortenTtl(shard: string, reminder: DueReminder): Promise<void> {
-    const { topic, store, background } = this.#deps
-    const { handledTtlMs } = topic
-    if (handledTtlMs === undefined) return
+    const { store, background, runtime } = this.#deps
+    const { handledTtlMs } = this.topic
+    // A reminder that was checked early can be its own successor.
+    if (handledTtlMs === undefined || reminder.dueAtMs > runtime.wallNowMs()) return
 
     await background.run(() =>
       background.withTimeout('low', (deadline) => addToShard(store, shard, reminder, deadline, handledTtlMs)),
