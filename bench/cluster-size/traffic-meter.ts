@@ -3,6 +3,7 @@ import type { Entry, Message, Request } from '../../src/mesh/wire/messages.ts'
 
 export const KINDS = [
   'Membership and digests',
+  'Pings',
   'Descriptors',
   'Session events',
   'Ticket events',
@@ -20,6 +21,7 @@ type Contents = readonly (readonly [Kind, number])[]
 
 /** By the name of a topic, of a score event's type, or of a list in a message. */
 const KIND_BY_NAME: Readonly<Record<string, Kind>> = {
+  ping: 'Pings',
   sessions: 'Session events',
   relocations: 'Session events',
   tickets: 'Ticket events',
