@@ -120,10 +120,10 @@ export class MatchReminders {
     if (eventAtMs === Infinity) return
 
     const nowMs = this.#deps.runtime.wallNowMs()
-    const dueAtMs =
-      eventAtMs > nowMs
-        ? eventAtMs + MIN_AHEAD_MS
-        : nextRetryMs(match.matchId, eventAtMs, nowMs + MIN_AHEAD_MS)
+    const isDue = isTurn || isUndelivered(match) || eventAtMs <= nowMs
+    const dueAtMs = isDue
+      ? nextRetryMs(match.matchId, eventAtMs, nowMs + MIN_AHEAD_MS)
+      : eventAtMs + MIN_AHEAD_MS
     await this.#add(match, reminderOf(match, 'webhooks', dueAtMs, isTurn ? version : 0), deadline)
   }
 

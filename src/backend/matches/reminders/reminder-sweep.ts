@@ -3,7 +3,7 @@ import { errorMessage, OperatingError } from '../../../base/errors.ts'
 import { between, jittered } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { MAX_CLOCK_SKEW_MS } from '../../regions/health/clock-check.ts'
-import { LONG_TTL_MS } from '../async/async-match.ts'
+import { LONG_TTL_MS, MAX_IDLE_MS } from '../async/async-match.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import { UnsupportedRowError } from '../errors.ts'
 import type { MatchStore } from '../ports.ts'
@@ -27,14 +27,10 @@ const LAG_MS = MAX_CLOCK_SKEW_MS
 const PAGE_SIZES = { deadlines: 20, webhooks: 100 }
 /** While no reminders are due, the cursor is saved only this often. */
 const IDLE_SAVE_INTERVAL_MS = 60_000
-/** A shard that has no cursor yet starts this far in the past, because an outage may have delayed its first sweep. */
+/** A shard that has no valid cursor starts this far in the past, because an outage may have delayed its first sweep. */
 const FIRST_LOOKBACK_MS = 24 * 3_600_000
 /** A shard whose cursor is in the future restarts this far in the past. */
 const RESET_LOOKBACK_MS = 3_600_000
-/** After the time is set back, all reminders are late, so those that were due within this time are checked at once. */
-const RESET_LOOKAHEAD_MS = 48 * 3_600_000
-/** Covers a jump back that is too short to put the saved cursor in the future. */
-const SHORT_JUMP_MS = 5 * IDLE_SAVE_INTERVAL_MS
 /** How long a reminder waits for a newer server or a fix, if this version cannot handle its match. The match's TTL ends the retries. */
 const POSTPONE_MS = 2 * 60_000
 
@@ -89,12 +85,12 @@ export class ReminderSweep {
     let saved = await background.withTimeout('normal', (deadline) =>
       store.read('match_cursors', shard, 'serial', deadline),
     )
-    let cursor = saved?.data ?? this.#keyAgo(FIRST_LOOKBACK_MS)
-    if (wasTimeSetBack && cursor <= this.#keyAgo(0)) await this.#checkAhead(shard, cursor, SHORT_JUMP_MS)
+    let cursor = saved && isReminderKey(saved.data) ? saved.data : this.#keyAgo(FIRST_LOOKBACK_MS)
+    // After the time is set back, all pending reminders would be late, so they are checked early, between the due ones.
+    let early = wasTimeSetBack ? rangeAfter(cursor) : undefined
     while (isAssigned(shard) && !background.stopped.aborted) {
-      // The cursor is in the future if the time has been set back.
-      if (!isReminderKey(cursor) || cursor > this.#keyAgo(0)) {
-        if (isReminderKey(cursor)) await this.#checkAhead(shard, cursor, RESET_LOOKAHEAD_MS)
+      if (cursor > this.#keyAgo(0)) {
+        early = rangeAfter(cursor)
         cursor = this.#keyAgo(RESET_LOOKBACK_MS)
       }
       // Reading every bucket since a boot in 1970 would take days.
@@ -104,6 +100,13 @@ export class ReminderSweep {
       const { due, next } = await this.#readPage(shard, cursor, end)
       if (!(await this.#checkAll(shard, due))) return
       cursor = next
+      if (early && early.cursor < early.end) {
+        const page = await this.#readPage(shard, early.cursor, early.end)
+        await this.#checkAll(shard, page.due)
+        early.cursor = page.next
+        // The cursor is not saved yet, so that a server that takes over the shard sees the jump too.
+        continue
+      }
       const savedAtMs = parseReminder(saved?.data ?? '').dueAtMs || 0
       const unsavedMs = Math.abs(parseReminder(cursor).dueAtMs - savedAtMs)
       if (due.length > 0 || (cursor >= end && unsavedMs >= IDLE_SAVE_INTERVAL_MS)) {
@@ -115,15 +118,6 @@ export class ReminderSweep {
         saved = row
       }
       if (cursor >= end) await this.#pause()
-    }
-  }
-
-  async #checkAhead(shard: string, start: string, ms: number): Promise<void> {
-    const end = reminderKey(parseReminder(start).dueAtMs + ms)
-    for (let cursor = start; cursor < end && !this.#deps.background.stopped.aborted;) {
-      const { due, next } = await this.#readPage(shard, cursor, end)
-      await this.#checkAll(shard, due)
-      cursor = next
     }
   }
 
@@ -208,4 +202,9 @@ export class ReminderSweep {
   #keyAgo(ms: number): string {
     return reminderKey(Math.max(0, this.#deps.runtime.wallNowMs() - ms))
   }
+}
+
+/** Covers every pending reminder. The second term allows for a cursor that is behind. */
+function rangeAfter(cursor: string) {
+  return { cursor, end: reminderKey(parseReminder(cursor).dueAtMs + MAX_IDLE_MS + FIRST_LOOKBACK_MS) }
 }

@@ -1,35 +1,84 @@
 import { expect, it } from '@jest/globals'
+import { MAX_IDLE_MS } from '#src/backend/matches/async/async-match.ts'
 import { BackgroundWork } from '#src/backend/matches/background-work.ts'
 import { ReminderSweep } from '#src/backend/matches/reminders/reminder-sweep.ts'
-import { addReminder } from '#src/backend/matches/reminders/reminders.ts'
+import { addToShard } from '#src/backend/matches/reminders/reminders.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { memoryMatchStore } from '#support/memory-matches.ts'
 
-it('[HEALTH-20] checks a pending reminder after the time is set back by less than the age of the saved cursor', async () => {
+const HOUR_MS = 3_600_000
+
+function setUp(checkMs = 0) {
   const { runtime, advance, setClock } = manualRuntime()
   const store = memoryMatchStore()
   const checked: string[] = []
-  let isSwitching = false
-  new ReminderSweep({
-    topic: { name: 'duel', queue: 'duel', kind: 'webhooks', priority: 'normal' },
-    handle: async ({ matchId }) => void checked.push(matchId),
-    isAssigned: () => !isSwitching,
-    reportDiscard: () => {},
-    background: new BackgroundWork(runtime, silentLogger, undefined),
-    store,
-    runtime,
-  }).start()
+
+  function startServer() {
+    const server = { isAssigned: true }
+    new ReminderSweep({
+      topic: { name: 'duel', queue: 'duel', kind: 'deadlines', priority: 'normal' },
+      handle: ({ matchId }) => runtime.sleep(checkMs).then(() => void checked.push(matchId)),
+      isAssigned: () => server.isAssigned,
+      reportDiscard: () => {},
+      background: new BackgroundWork(runtime, silentLogger, undefined),
+      store,
+      runtime,
+    }).start()
+    return server
+  }
+
+  const remind = (matchId: string, inMs: number) =>
+    addToShard(store, 'duel 0', { matchId, dueAtMs: runtime.wallNowMs() + inMs }, runtime.deadline(1_000))
+
+  return { advance, setClock, checked, startServer, remind }
+}
+
+it('[HEALTH-20] checks a pending reminder after the time is set back by less than the age of the saved cursor', async () => {
+  const { advance, setClock, checked, startServer, remind } = setUp()
+  const server = startServer()
   await advance(55_000)
 
-  const reminder = { topic: 'duel', matchId: 'match', dueAtMs: runtime.wallNowMs() + 10_000 }
-  await addReminder(store, reminder, runtime.deadline(1_000))
-  isSwitching = true
+  await remind('match', 10_000)
+  server.isAssigned = false
   await advance(10_000)
   setClock(-60_000)
   await advance(10_000)
-  isSwitching = false
+  server.isAssigned = true
   await advance(10_000)
 
   expect(checked).toEqual(['match'])
+})
+
+it('[HEALTH-20] checks even the latest possible deadline after the time is set back, and only once', async () => {
+  const { advance, setClock, checked, startServer, remind } = setUp()
+  startServer()
+  await advance(55_000)
+  await remind('match', MAX_IDLE_MS)
+
+  setClock(-2 * HOUR_MS)
+  await advance(10_000)
+  expect(checked).toEqual(['match'])
+
+  startServer()
+  await advance(10_000)
+  expect(checked).toEqual(['match'])
+})
+
+it('[HEALTH-20] handles due reminders between the early checks, and leaves the rest to the next server', async () => {
+  const { advance, setClock, checked, startServer, remind } = setUp(1_000)
+  const server = startServer()
+  await advance(55_000)
+  for (let hour = 1; hour <= 100; hour++) await remind(`hour-${hour}`, hour * HOUR_MS)
+
+  setClock(-2 * HOUR_MS)
+  await remind('new', 10_000)
+  await advance(20_000)
+  expect(checked).toContain('new')
+  expect(checked).not.toContain('hour-100')
+
+  server.isAssigned = false
+  startServer()
+  await advance(120_000)
+  expect(checked).toContain('hour-100')
 })
