@@ -56,6 +56,12 @@ export class ClusterTime {
     return toMs < this.#startMs ? 0 : Math.max(0, this.#endMs + ADOPTION_MS - fromMs)
   }
 
+  /** Returns how much longer than `limitMs` a sweep may take. Its work must be done a minute after all clocks are right. */
+  sweepDelayMs(fromMs: number, toMs: number, limitMs: number): number {
+    const remainingMs = Math.max(0, this.rightAgainAtMs - fromMs - limitMs)
+    return Math.min(this.adoptionDelayMs(fromMs, toMs), remainingMs)
+  }
+
   /** Returns the least true time that a turn in this interval gives its player. */
   shortestTurnMs(queue: QueueName, fromMs: number, toMs: number): number {
     const turnMs = TURN_MS[queue]

@@ -162,7 +162,9 @@ export class LivenessHistory {
       return changedAtMs + DETECTION_MS - fromMs
     })
     const failovers = game && game.opponentRole !== 'settled' ? begun.length : 0
-    const sweepDelayMs = SWEPT_DUTIES.has(name) ? this.#time.adoptionDelayMs(fromMs, this.#nowMs) : 0
+    const sweepDelayMs = SWEPT_DUTIES.has(name)
+      ? this.#time.sweepDelayMs(fromMs, this.#nowMs, DUTIES[name].limitMs)
+      : 0
     return Math.max(sweepDelayMs, ...detectionsMs) + failovers * FAILOVER_MS
   }
 
