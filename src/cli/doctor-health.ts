@@ -9,6 +9,8 @@ import { chooseTarget } from './api/target.ts'
 
 /** A clock that NTP keeps in sync is never this far off. */
 const WARN_FROM_SKEW_MS = 500
+const JUMP_REMEDY =
+  "if the clocks are right, restart the server; after a jump back, also end abandoned sessions and matches with 'gamemesh sessions end' and 'gamemesh matches end'"
 
 export async function findUnhealthyServers(
   store: OpenedStore,
@@ -41,9 +43,8 @@ export async function* checkClocks(
     yield* describeSkew(server, clockSkewMs)
 
     const minutes = Math.floor(clockUncertaintyMs / 60_000)
-    const message = `${server} expires lobbies and data ${minutes} min late, because all clocks have jumped ahead`
-    if (minutes > 0)
-      yield { severity: 'error', message, remedy: 'if the clocks are right, restart the server' }
+    const message = `${server} expires some data ${minutes} min late, because all clocks have jumped`
+    if (minutes > 0) yield { severity: 'error', message, remedy: JUMP_REMEDY }
   }
 
   const runtime = systemRuntime()

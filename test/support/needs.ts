@@ -20,6 +20,7 @@ const NEEDS = {
   WebKitGTK: () => succeeds('which', 'WebKitWebDriver', 'xvfb-run'),
   Godot: () => succeeds('godot', '--version'),
   curl: () => succeeds('curl', '--version'),
+  faketime: () => succeeds('faketime', '--version'),
   kubectl: () => succeeds('kubectl', 'version', '--client'),
   nginx: () => succeeds('nginx', '-v'),
   openssl: () => succeeds('openssl', 'version'),

@@ -73,7 +73,8 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     async prepare() {
       // Discovery reads the registry again, and reports a failure.
       const content = await deps.registry.read().catch(() => undefined)
-      matchmaking.matches.outageMonitor.restore(content?.lastRenewal)
+      matchmaking.matches.outageMonitor.lastRenewal = content?.lastRenewal
+      health.clock.latestMs = content?.lastRenewal?.renewedAt ?? 0
       await matchmaking.matches.prepare()
     },
     start() {

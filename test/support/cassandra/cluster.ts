@@ -52,6 +52,8 @@ export interface ClusterRequest {
   readonly neverKilled?: boolean
   /** Makes `nodetool` available in `shell`. Supported only for a single node. */
   readonly nodetool?: boolean
+  /** Additional environment variables for the nodes. Not supported in Docker. */
+  readonly env?: Readonly<Record<string, string>>
   readonly signal?: AbortSignal
 }
 

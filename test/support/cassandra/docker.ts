@@ -19,6 +19,7 @@ const START_TIMEOUT_MS = 240_000
 export async function checkDocker(request: ClusterRequest): Promise<void> {
   if ((request.nodes ?? 1) !== 1) throw new ProviderUnavailableError('starts one node only')
   if (request.addressForDrivers) throw new ProviderUnavailableError('cannot advertise another address')
+  if (request.env) throw new ProviderUnavailableError('cannot pass environment variables')
   const { getContainerRuntimeClient } = await import('testcontainers')
   try {
     await getContainerRuntimeClient()

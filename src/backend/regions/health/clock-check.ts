@@ -50,12 +50,11 @@ export async function readStoreClock(
 
   const nodes = await readNodeClocks(store, runtime, COMPARED_NODES)
   const readings = nodes.flatMap(({ reading }) => reading ?? [])
-  if (readings.length <= nodes.length / 2) return undefined
 
   // Two readings have no median, so every server takes the node that the store lists first.
   const median =
     readings.length === COMPARED_NODES ? readings.toSorted((a, b) => a.leadMs - b.leadMs)[1] : readings[0]
-  if (!median) return undefined
+  if (!median || readings.length <= nodes.length / 2) return undefined
   const agreeing = readings.filter(({ leadMs }) => !isSkewed(leadMs - median.leadMs))
   return { ...median, isConfirmed: agreeing.length > 1 }
 }
@@ -99,6 +98,8 @@ export interface ClockCheckDeps {
  */
 export class ClockCheck {
   leaseFields: Pick<ServerLease, 'clockSkewMs' | 'timeSkewMs' | 'clockUncertaintyMs'> = {}
+  /** The latest time that this server, or the cluster before its start, has used. */
+  latestMs = 0
   /** The pause around the last jump. It spans both times, because a peer that follows first writes with the new one. */
   pause: Outage | undefined
   readonly #deps: ClockCheckDeps
@@ -123,6 +124,7 @@ export class ClockCheck {
   async run(peers: readonly ServerLease[], renewed: readonly ServerLease[]): Promise<void> {
     const { registry, runtime } = this.#deps
     const store = await readStoreClock(registry, runtime)
+    this.latestMs = Math.max(this.latestMs, runtime.wallNowMs())
     if (store) {
       const clockSkewMs = skewMs(runtime.clock.systemLeadMs(), store)
       const allAgree = [{ clockSkewMs }, ...peers].every((lease) => !isSkewed(lease.clockSkewMs ?? Infinity))
@@ -180,7 +182,7 @@ export class ClockCheck {
       'timeSkewMs' in this.leaseFields ||
       !isSkewed(timeSkewMs) ||
       renewed.some((peer) => !isSkewed((peer.timeSkewMs ?? Infinity) - timeSkewMs))
-    const clockUncertaintyMs = runtime.clockUncertaintyMs()
+    const clockUncertaintyMs = Math.max(runtime.clockUncertaintyMs(), this.latestMs - runtime.wallNowMs())
     this.leaseFields = { clockSkewMs, clockUncertaintyMs, ...(isVerified && { timeSkewMs }) }
   }
 }

@@ -41,6 +41,8 @@ export interface OutageMonitorDeps {
 export class OutageMonitor {
   /** When the cluster last came back from an outage, as of this server's start. */
   restartedAtMs = -Infinity
+  /** Set this before `start`. Otherwise, all earlier time counts as an outage until the registry has been read. */
+  lastRenewal: PeerOutages | undefined
   readonly #deps: OutageMonitorDeps
   readonly #stop = new AbortController()
   #ended: readonly Outage[] = []
@@ -48,7 +50,6 @@ export class OutageMonitor {
   #lastSuccess: { readonly atMs: number; readonly blockedMs: number } | undefined
   /** When the latest probes failed, newest first. */
   #failedAtMs: readonly number[] = []
-  #lastRenewal: PeerOutages | undefined
   /** Undefined until the registry has been read. */
   #peers: readonly PeerOutages[] | undefined
 
@@ -88,16 +89,11 @@ export class OutageMonitor {
     return this.#deps.runtime.wallNowMs() - (this.#lastSuccess?.atMs ?? -Infinity) < RECENT_SUCCESS_MS
   }
 
-  /** Call this before `start`. Otherwise, all earlier time counts as an outage until the registry has been read. */
-  restore(lastRenewal: PeerOutages | undefined): void {
-    this.#lastRenewal = lastRenewal
-  }
-
   start(): void {
     const { runtime } = this.#deps
     this.#recordSuccess()
     // Until the registry shows a running peer, assume that there is none.
-    this.#ended = inheritOutages([], this.#lastRenewal, runtime.wallNowMs())
+    this.#ended = inheritOutages([], this.lastRenewal, runtime.wallNowMs())
 
     const intervalMs = () =>
       between(runtime.random('outage-probes'), MIN_PROBE_INTERVAL_MS, MAX_PROBE_INTERVAL_MS)

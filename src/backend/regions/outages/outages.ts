@@ -51,7 +51,8 @@ export function inheritOutages(
   if (peer && nowMs - peer.renewedAt < MAX_LEASE_AGE_MS)
     return peer.outages.filter(({ endMs }) => isPlausible(endMs))
 
-  if (!lastRenewal || !isPlausible(lastRenewal.renewedAt)) return [{ startMs: 0, endMs: nowMs }]
+  if (!lastRenewal) return [{ startMs: 0, endMs: nowMs }]
+  if (!isPlausible(lastRenewal.renewedAt)) return [{ startMs: 0, endMs: nowMs, isJump: true }]
 
   const { renewedAt, outages } = lastRenewal
   const last = outages.at(-1)

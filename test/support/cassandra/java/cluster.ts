@@ -70,5 +70,6 @@ async function configureNode(
     output: files.output,
     native: { host: addresses.hosts[index] ?? '', port: addresses.nativePort },
     detached: !dedicated,
+    env: { ...process.env, ...request.env },
   })
 }

@@ -19,6 +19,7 @@ export interface NodeLaunch {
   readonly native: { readonly host: string; readonly port: number }
   /** Puts the node in a separate process group, so that Ctrl-C reaches only its owner, which then stops it. */
   readonly detached: boolean
+  readonly env?: NodeJS.ProcessEnv
 }
 
 /** One Cassandra process. It is stopped through its process handle, so no other process is affected. */
@@ -50,7 +51,7 @@ export class NodeProcess implements ClusterNode {
     const output = await open(this.#launch.output, 'a')
     try {
       const stdio: StdioOptions = ['ignore', output.fd, output.fd]
-      const child = spawn(program, args, { stdio, detached: this.#launch.detached })
+      const child = spawn(program, args, { stdio, detached: this.#launch.detached, env: this.#launch.env })
       this.#child = child
       await once(child, 'spawn')
     } finally {

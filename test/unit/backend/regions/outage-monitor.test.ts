@@ -19,7 +19,7 @@ async function startMonitor(stoppedMs?: number) {
     runtime,
     log: silentLogger,
   })
-  if (stoppedMs) monitor.restore({ renewedAt: runtime.wallNowMs() - stoppedMs, outages: [] })
+  if (stoppedMs) monitor.lastRenewal = { renewedAt: runtime.wallNowMs() - stoppedMs, outages: [] }
   monitor.start()
   await advance(0)
   return { monitor, store, loop, runtime, advance, freeze: setClock }
@@ -123,7 +123,7 @@ describe('a new server', () => {
     ['that was restarted within a second', [], live, [seconds(30, 40), seconds(99, 100)]],
     ['with a live peer', [stale, live], live, [seconds(30, 40)]],
     ['with a peer whose clock has jumped', [ahead], ahead, []],
-    ['after a server whose clock had jumped', [], ahead, [seconds(0, 100)]],
+    ['after a server whose clock had jumped', [], ahead, [{ ...seconds(0, 100), isJump: true }]],
   ])('[MATCH-202] %s knows when no server was working', (_name, peers, lastRenewal, outages) => {
     expect(inheritOutages(peers, lastRenewal, 100_000)).toEqual(outages)
   })
