@@ -88,6 +88,16 @@ describe('a store call', () => {
     expect(storeLimit.inFlight).toBe(0)
   })
 
+  it('[LOAD-26] keeps its slot after a player abandons a list of sessions', async () => {
+    const { store, storeLimit, advance, deadline } = limited({ listByUser: abandonable })
+    const request = deadline()
+    store.listByUser({ userId: 'eve', limit: 200, nowMs: 0 }, request).catch(() => {})
+    request.cancel('the client disconnected')
+
+    await advance(4_000)
+    expect(storeLimit.inFlight).toBe(1)
+  })
+
   it('[LOAD-2, SITE-2] for a keep-alive overtakes other calls, and carries the time at which it is sent', async () => {
     const slow = Promise.withResolvers<undefined>()
     const sent: unknown[] = []
