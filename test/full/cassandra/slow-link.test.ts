@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, beforeEach, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
 import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
+import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
 import { callApi } from '#support/call-api.ts'
 import { emptyKeyspace, testHosts, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
 import { ProcessCluster } from '#support/cluster.ts'
@@ -16,28 +17,33 @@ import { SlowLink } from '#support/slow-link.ts'
 
 const PLAYER_KEY = 'the-player-key-of-the-slow-link-test'
 const FLOOD_MS = 20_000
-const MATCHES_PER_LIST = 45
+const SESSIONS_PER_LIST = 30
 const MOVES_PER_LOG_PAGE = 34
 /** Each character takes three bytes. */
 const FULL_METADATA = { note: '€'.repeat(4_000) }
 const RULES = `export const view = () => ({})
+export const spectate = () => ({})
 export const reduce = () => ({ state: { padding: '.'.repeat(16_000) }, log: [{ data: '.'.repeat(3_900) }] })`
 
 interface Player {
   readonly userId: string
   readonly token: string
   readonly sessionId: string
-  readonly matchPath: string
+  readonly matchId: string
 }
 
 interface Flood {
   readonly name: string
   readonly guestCount: number
   readonly intervalMs: number
+  /** The HTTP status, error code or type of socket message which shows that the server did the work. Defaults to 200. */
+  readonly outcome?: number | string
   readonly send: (guest: Player, socket: WebSocket) => unknown
 }
 
 const link = new SlowLink()
+const matchIds: string[] = []
+let matchCursor = 0
 let keyspace: TestKeyspace
 let cluster: ProcessCluster
 let main: ServerProcess
@@ -56,7 +62,7 @@ beforeAll(async () => {
   operatorToken = await cluster.operatorToken()
 
   honest = await createPlayer('ann', signPlayerToken(PLAYER_KEY, 'ann'))
-  guests = await Promise.all(Array.from({ length: 100 }, createGuest))
+  guests = await Promise.all(Array.from({ length: 100 }, (_, index) => createGuest(index < 25)))
   await Promise.all([...guests.slice(0, 12).map(fillList), ...guests.slice(0, 40).map(fillLog)])
   const CASSANDRA_HOSTS = await link.listen(testHosts()[0] ?? '')
   eu = await cluster.addRegion(main, 'eu', { CASSANDRA_HOSTS, CASSANDRA_TIMEOUT_SECONDS: '5' })
@@ -76,8 +82,9 @@ function callMain(line: string, json?: object, token?: string) {
   })
 }
 
-async function createGuest(): Promise<Player> {
+async function createGuest(hasOldSessions: boolean): Promise<Player> {
   const { user_id: userId, token } = await callMain('POST /game/guests')
+  if (hasOldSessions) await fillSessions(userId)
   return createPlayer(userId, token)
 }
 
@@ -85,25 +92,36 @@ async function createPlayer(userId: string, token: string): Promise<Player> {
   const { session_id: sessionId } = await callMain('POST /game/start', { user_id: userId }, token)
   await callMain(`PUT /game/players/${userId}`, { protected_metadata: FULL_METADATA }, operatorToken)
   await callMain(`PUT /game/players/${userId}`, { score: 1, metadata: FULL_METADATA }, token)
-  return { userId, token, sessionId, matchPath: await startMatch(userId, 1) }
+  return { userId, token, sessionId, matchId: await startMatch(userId, 1) }
 }
 
 async function startMatch(userId: string, number: number): Promise<string> {
   const ticket = { queue: 'solo', lobby: 'new', number }
   const { match } = await callMain(`PUT /game/players/${userId}/ticket`, ticket, operatorToken)
-  const path = `/game/matches/${match.match_id}`
-  if (match.status === 'lobby') await callMain(`POST ${path}/start`, {}, operatorToken)
-  return path
+  if (match.status === 'lobby')
+    await callMain(`POST /game/matches/${match.match_id}/start`, {}, operatorToken)
+  matchIds.push(match.match_id)
+  return match.match_id
+}
+
+/** Cycles through all matches, so that requests cannot share a read. */
+const nextMatchId = () => matchIds[matchCursor++ % matchIds.length] ?? ''
+
+async function fillSessions(userId: string): Promise<void> {
+  for (let count = 1; count < SESSIONS_PER_LIST; count++) {
+    const { session_id: sessionId } = await callMain('POST /game/start', { user_id: userId }, operatorToken)
+    await callMain('POST /game/exit', { session_id: sessionId }, operatorToken)
+  }
 }
 
 async function fillList({ userId }: Player): Promise<void> {
-  for (let number = 2; number <= MATCHES_PER_LIST; number++) await startMatch(userId, number)
+  for (let number = 2; number <= MAX_OPEN_SEATS; number++) await startMatch(userId, number)
 }
 
-async function fillLog({ matchPath, token }: Player): Promise<void> {
+async function fillLog({ matchId, token }: Player): Promise<void> {
   for (let version = 0; version < MOVES_PER_LOG_PAGE; version++)
     await Promise.all([
-      callMain(`POST ${matchPath}/moves`, { move: 1, state_version: version }, token),
+      callMain(`POST /game/matches/${matchId}/moves`, { move: 1, state_version: version }, token),
       sleep(200),
     ])
 }
@@ -117,27 +135,60 @@ async function openSocket({ sessionId, token }: Player, stack: DisposableStack):
 }
 
 /** Does not share its connections with `fetch`, which sends the honest requests. */
-async function get(path: string, { token }: Player, signal?: AbortSignal): Promise<void> {
+async function get(path: string, { token }: Player, signal?: AbortSignal): Promise<number> {
   const request = http.get(eu.url + path, { headers: { authorization: `Bearer ${token}` }, signal })
   // An abandoned request can also fail after its response has begun.
   request.on('error', () => {})
   const [response] = await once(request, 'response')
   await once(response.resume(), 'close')
+  return response.statusCode
 }
 
-const move = ({ matchPath, token }: Player) =>
-  callApi(eu, `POST ${matchPath}/moves`, { move: 1, state_version: 0 }, token)
+/** Abandons most requests. The others show that the server accepts them. */
+const abandon = (path: string, player: Player, afterMs: number) =>
+  get(path, player, Math.random() < 0.9 ? AbortSignal.timeout(afterMs) : undefined)
+
+const move = async ({ matchId, token }: Player) =>
+  (await callApi(eu, `POST /game/matches/${matchId}/moves`, { move: 1, state_version: 0 }, token)).status
+
+/** The server reads all of the player's matches before it finds that there are too many. */
+async function requestExtraMatch({ userId, token }: Player): Promise<string> {
+  const ticket = { queue: 'solo', lobby: 'new', number: MAX_OPEN_SEATS + 1 }
+  return (await callApi(eu, `PUT /game/players/${userId}/ticket`, ticket, token)).body.code
+}
+
+const sessionsPath = ({ userId }: Player) => `/game/sessions?user_id=${userId}&limit=${SESSIONS_PER_LIST}`
 
 const watch = (socket: WebSocket, players: readonly Player[]) =>
   socket.send(JSON.stringify({ type: 'watch', players: players.map(({ userId }) => userId) }))
 
+/** The server reads only the matches that are not open yet, so the first message closes them all. */
+function reopenMatches(socket: WebSocket, ids: readonly string[]): void {
+  socket.send(JSON.stringify({ type: 'watch_matches', ids: [] }))
+  socket.send(JSON.stringify({ type: 'watch_matches', ids }))
+}
+
 const FLOODS: Flood[] = [
-  { name: 'watch 100 players', guestCount: 12, intervalMs: 600, send: (_, socket) => watch(socket, guests) },
+  {
+    name: 'watch 100 players',
+    guestCount: 12,
+    intervalMs: 600,
+    outcome: 'players',
+    send: (_, socket) => watch(socket, guests),
+  },
   {
     name: 'watch 100 players',
     guestCount: 100,
     intervalMs: 3_000,
+    outcome: 'players',
     send: (_, socket) => watch(socket, guests),
+  },
+  {
+    name: 'watch the leaderboard',
+    guestCount: 12,
+    intervalMs: 600,
+    outcome: 'top',
+    send: (_, socket) => socket.send(JSON.stringify({ type: 'watch', players: 'top' })),
   },
   {
     name: 'read the leaderboard',
@@ -158,16 +209,69 @@ const FLOODS: Flood[] = [
     send: (guest) => get(`/game/players/${guest.userId}/matches`, guest),
   },
   {
+    name: 'watch 50 matches',
+    guestCount: 100,
+    intervalMs: 2_000,
+    outcome: 'match',
+    send: (guest, socket) =>
+      reopenMatches(socket, [guest.matchId, ...Array.from({ length: MAX_OPEN_SEATS - 1 }, nextMatchId)]),
+  },
+  {
+    name: 'spectate different matches',
+    guestCount: 30,
+    intervalMs: 200,
+    send: (guest) => get(`/game/matches/${nextMatchId()}/public`, guest),
+  },
+  {
+    name: 'read their match',
+    guestCount: 100,
+    intervalMs: 170,
+    send: (guest) => get(`/game/matches/${guest.matchId}`, guest),
+  },
+  {
+    name: "read other players' matches",
+    guestCount: 100,
+    intervalMs: 170,
+    outcome: 404,
+    send: (guest) => get(`/game/matches/${nextMatchId()}`, guest),
+  },
+  {
+    name: 'poll their ticket',
+    guestCount: 100,
+    intervalMs: 170,
+    send: (guest) => get(`/game/players/${guest.userId}/ticket`, guest),
+  },
+  {
+    name: 'request one match too many',
+    guestCount: 12,
+    intervalMs: 220,
+    outcome: 'too_many_matches',
+    send: requestExtraMatch,
+  },
+  {
+    name: 'list their sessions',
+    guestCount: 25,
+    intervalMs: 150,
+    send: (guest) => get(sessionsPath(guest), guest),
+  },
+  {
+    name: 'abandon lists of their sessions',
+    guestCount: 25,
+    intervalMs: 150,
+    // After one round trip, the server has requested the sessions' rows.
+    send: (guest) => abandon(sessionsPath(guest), guest, 250),
+  },
+  {
     name: 'read a log',
     guestCount: 40,
     intervalMs: 200,
-    send: (guest) => get(`${guest.matchPath}/log`, guest),
+    send: (guest) => get(`/game/matches/${guest.matchId}/log`, guest),
   },
   {
     name: 'abandon reads of a log',
     guestCount: 40,
     intervalMs: 200,
-    send: (guest) => get(`${guest.matchPath}/log`, guest, AbortSignal.timeout(1_000)),
+    send: (guest) => abandon(`/game/matches/${guest.matchId}/log`, guest, 1_000),
   },
   { name: 'write large states', guestCount: 100, intervalMs: 220, send: move },
 ]
@@ -182,15 +286,17 @@ async function repeat<T>(intervalMs: number, signal: AbortSignal, action: () => 
   return Promise.all(results)
 }
 
-for (const { name, guestCount, intervalMs, send } of FLOODS)
+for (const { name, guestCount, intervalMs, outcome = 200, send } of FLOODS)
   it(`[LOAD-27] a distant server stays healthy and serves others while ${guestCount} guests ${name}`, async () => {
     using stack = new DisposableStack()
     const logStart = eu.log().length
     const stop = stack.adopt(new AbortController(), (controller) => controller.abort())
     const watcher = await openSocket(honest, stack)
+    const outcomes: unknown[] = []
     const floods = guests.slice(0, guestCount).map(async (guest) => {
       const socket = await openSocket(guest, stack)
-      await repeat(intervalMs, stop.signal, () => send(guest, socket))
+      socket.on('message', (data: Buffer) => outcomes.push(JSON.parse(data.toString()).type))
+      outcomes.push(...(await repeat(intervalMs, stop.signal, () => send(guest, socket))))
       return socket.readyState
     })
     const readiness = repeat(500, stop.signal, async () => (await callApi(eu, 'GET /ready')).status)
@@ -207,15 +313,27 @@ for (const { name, guestCount, intervalMs, send } of FLOODS)
 
     // The flood lasts until the honest player has been served.
     const seen = new Set<string>()
+    let hasMatch = false
     watcher.on('message', (data: Buffer) => {
-      for (const { id } of JSON.parse(data.toString()).players ?? []) seen.add(id)
+      const { type, players = [] } = JSON.parse(data.toString())
+      for (const { id } of players) seen.add(id)
+      hasMatch ||= type === 'match'
     })
     watch(watcher, guests.slice(0, 20))
     await eventually('the watcher gets every score', () => seen.size === 20)
-    await eventually('a move is applied', async () => (await move(honest)).status === 200)
+    reopenMatches(watcher, [honest.matchId])
+    await eventually('the watcher gets the match', () => hasMatch)
+    await eventually(
+      'a spectator gets the match',
+      async () =>
+        (await callApi(eu, `GET /game/matches/${honest.matchId}/public`, undefined, honest.token)).status ===
+        200,
+    )
+    await eventually('a move is applied', async () => (await move(honest)) === 200)
     stop.abort()
 
     expect(new Set(await Promise.all(floods))).toEqual(new Set([WebSocket.OPEN]))
+    expect(new Set(outcomes)).toContain(outcome)
     expect(new Set(await readiness)).toEqual(new Set([200]))
     expectNoAlarm()
   })
@@ -238,5 +356,5 @@ it('[LOAD-27] a server is unhealthy while only the connections of its checks wor
   )
 
   link.acceptsConnections = true
-  await eventually('a move is applied', async () => (await move(honest)).status === 200)
+  await eventually('a move is applied', async () => (await move(honest)) === 200)
 })
