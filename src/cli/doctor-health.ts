@@ -9,8 +9,10 @@ import { chooseTarget } from './api/target.ts'
 
 /** A clock that NTP keeps in sync is never this far off. */
 const WARN_FROM_SKEW_MS = 500
-const JUMP_REMEDY =
-  "if the clocks are right, restart the server; after a jump back, also end abandoned sessions and matches with 'gamemesh sessions end' and 'gamemesh matches end'"
+const JUMP_REMEDIES = {
+  ahead: 'if the clocks are right, restart the server',
+  back: "wait that long, and end anything that blocks a player with 'gamemesh sessions end' or 'gamemesh matches end'",
+}
 
 export async function findUnhealthyServers(
   store: OpenedStore,
@@ -42,9 +44,10 @@ export async function* checkClocks(
     const server = `${descriptor.region} at ${descriptor.baseUrl}`
     yield* describeSkew(server, clockSkewMs)
 
-    const minutes = Math.floor(clockUncertaintyMs / 60_000)
-    const message = `${server} expires some data ${minutes} min late, because all clocks have jumped`
-    if (minutes > 0) yield { severity: 'error', message, remedy: JUMP_REMEDY }
+    const minutes = Math.floor(Math.abs(clockUncertaintyMs) / 60_000)
+    const direction = clockUncertaintyMs > 0 ? 'ahead' : 'back'
+    const message = `${server} expires some data ${minutes} min late, because all clocks have jumped ${direction}`
+    if (minutes > 0) yield { severity: 'error', message, remedy: JUMP_REMEDIES[direction] }
   }
 
   const runtime = systemRuntime()

@@ -50,7 +50,7 @@ export async function startTimedGame(stack: AsyncDisposableStack, store: Setting
     cluster,
     webhook,
 
-    async startMatch(queue: string, server: ServerProcess, otherServer = server) {
+    startMatch: async (queue: string, server: ServerProcess, otherServer = server) => {
       const [first, second] = await Promise.all([play(server, queue), play(otherServer, queue)])
       return { match: first.match, games: [first.game, second.game] }
     },
@@ -68,7 +68,7 @@ export async function startTimedGame(stack: AsyncDisposableStack, store: Setting
         return Math.abs(Date.parse(body.started_at) - Date.now()) < HOUR_MS
       }),
 
-    async doctorErrors(): Promise<string[]> {
+    doctorErrors: async (): Promise<string[]> => {
       const { stdout } = await cluster.run(['doctor'])
       return stdout.match(/^error .*/gm) ?? []
     },

@@ -1,6 +1,6 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import { between } from '../../base/rng.ts'
+import { jittered } from '../../base/rng.ts'
 import { type Deadline, every, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { ExpiryQuery, ExpiryStep, ListPosition, SessionStore } from './ports.ts'
 
@@ -47,12 +47,8 @@ export class ExpirySweep {
     const { runtime, ttlMs } = this.#deps
     const random = runtime.random('expiry-sweep')
     const intervalMs = Math.min(MAX_INTERVAL_MS, Math.max(MIN_INTERVAL_MS, ttlMs * INTERVAL_TTL_FRACTION))
-    this.#loop = every(
-      runtime,
-      this.#stop.signal,
-      () => this.#runAndLogFailure(() => this.#sweep()),
-      () => between(random, intervalMs / 2, intervalMs * 1.5),
-    )
+    const sweep = () => this.#runAndLogFailure(() => this.#sweep())
+    this.#loop = every(runtime, this.#stop.signal, sweep, () => jittered(random, intervalMs, 0.5))
   }
 
   async stop(): Promise<void> {
@@ -68,9 +64,7 @@ export class ExpirySweep {
     }
   }
 
-  /**
-   * Logs and ignores errors, so that a store failure in one region does not block the sweep of other regions.
-   */
+  /** A store failure in one region must not block the sweep of other regions. */
   async #runAndLogFailure(work: () => Promise<void>): Promise<void> {
     try {
       await work()

@@ -120,8 +120,8 @@ export class MatchReminders {
     if (eventAtMs === Infinity) return
 
     const nowMs = this.#deps.runtime.wallNowMs()
-    const isDue = isTurn || isUndelivered(match) || eventAtMs <= nowMs
-    const dueAtMs = isDue
+    const isRetry = isTurn || isUndelivered(match) || eventAtMs <= nowMs
+    const dueAtMs = isRetry
       ? nextRetryMs(match.matchId, eventAtMs, nowMs + MIN_AHEAD_MS)
       : eventAtMs + MIN_AHEAD_MS
     await this.#add(match, reminderOf(match, 'webhooks', dueAtMs, isTurn ? version : 0), deadline)

@@ -1,6 +1,6 @@
 import { recordName, type ReportDiscard } from '../../../base/discards.ts'
 import { errorMessage, OperatingError } from '../../../base/errors.ts'
-import { between, jittered } from '../../../base/rng.ts'
+import { jittered } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { MAX_CLOCK_SKEW_MS } from '../../regions/health/clock-check.ts'
 import { LONG_TTL_MS, MAX_IDLE_MS } from '../async/async-match.ts'
@@ -51,6 +51,7 @@ export class ReminderSweep {
   readonly #deps: ReminderSweepDeps
   /** The time up to which each of this server's shards has been checked. */
   readonly #checkedUntilMs = new Map<string, number>()
+  readonly #checkingEarly = new Set<string>()
 
   constructor(deps: ReminderSweepDeps) {
     this.topic = deps.topic
@@ -86,11 +87,11 @@ export class ReminderSweep {
       store.read('match_cursors', shard, 'serial', deadline),
     )
     let cursor = saved && isReminderKey(saved.data) ? saved.data : this.#keyAgo(FIRST_LOOKBACK_MS)
-    // After the time is set back, all pending reminders would be late, so they are checked early, between the due ones.
-    let early = wasTimeSetBack ? rangeAfter(cursor) : undefined
+    const checkEarly = () => void background.run(() => this.#checkEarly(shard, cursor))
+    if (wasTimeSetBack) checkEarly()
     while (isAssigned(shard) && !background.stopped.aborted) {
       if (cursor > this.#keyAgo(0)) {
-        early = rangeAfter(cursor)
+        checkEarly()
         cursor = this.#keyAgo(RESET_LOOKBACK_MS)
       }
       // Reading every bucket since a boot in 1970 would take days.
@@ -100,13 +101,6 @@ export class ReminderSweep {
       const { due, next } = await this.#readPage(shard, cursor, end)
       if (!(await this.#checkAll(shard, due))) return
       cursor = next
-      if (early && early.cursor < early.end) {
-        const page = await this.#readPage(shard, early.cursor, early.end)
-        await this.#checkAll(shard, page.due)
-        early.cursor = page.next
-        // The cursor is not saved yet, so that a server that takes over the shard sees the jump too.
-        continue
-      }
       const savedAtMs = parseReminder(saved?.data ?? '').dueAtMs || 0
       const unsavedMs = Math.abs(parseReminder(cursor).dueAtMs - savedAtMs)
       if (due.length > 0 || (cursor >= end && unsavedMs >= IDLE_SAVE_INTERVAL_MS)) {
@@ -119,6 +113,22 @@ export class ReminderSweep {
       }
       if (cursor >= end) await this.#pause()
     }
+  }
+
+  /** After the time is set back, all pending reminders would be late. This checks them while the sweep goes on. */
+  async #checkEarly(shard: string, cursor: string): Promise<void> {
+    const { background } = this.#deps
+    if (this.#checkingEarly.has(shard)) return
+
+    this.#checkingEarly.add(shard)
+    const end = reminderKey(parseReminder(cursor).dueAtMs + FIRST_LOOKBACK_MS + MAX_IDLE_MS)
+    while (cursor < end && !background.stopped.aborted) {
+      const page = await this.#readPage(shard, cursor, end).catch(() => undefined)
+      if (page) await this.#checkAll(shard, page.due)
+      else await this.#pause()
+      cursor = page?.next ?? cursor
+    }
+    this.#checkingEarly.delete(shard)
   }
 
   /** Returns the next reminders between `cursor` and `end`, and the cursor that follows them. */
@@ -192,19 +202,11 @@ export class ReminderSweep {
   /** Resolves to false if the server is stopping. */
   async #pause(): Promise<boolean> {
     const { background, runtime } = this.#deps
-    await runtime.sleep(
-      between(runtime.random('outbox'), INTERVAL_MS / 2, 1.5 * INTERVAL_MS),
-      background.stopped,
-    )
+    await runtime.sleep(jittered(runtime.random('outbox'), INTERVAL_MS, 0.5), background.stopped)
     return !background.stopped.aborted
   }
 
   #keyAgo(ms: number): string {
     return reminderKey(Math.max(0, this.#deps.runtime.wallNowMs() - ms))
   }
-}
-
-/** Covers every pending reminder. The second term allows for a cursor that is behind. */
-function rangeAfter(cursor: string) {
-  return { cursor, end: reminderKey(parseReminder(cursor).dueAtMs + MAX_IDLE_MS + FIRST_LOOKBACK_MS) }
 }

@@ -75,7 +75,7 @@ const storedLease = z.object({
   clockSkewMs: z.number().exactOptional(),
   /** The same for the time that the server uses. Absent unless the store or another server has confirmed that time. */
   timeSkewMs: z.number().exactOptional(),
-  /** How late the server can expire data, because the cluster's time has jumped. */
+  /** How late the server can expire data, because the cluster's time has jumped. Negative after a jump back. */
   clockUncertaintyMs: z.number().exactOptional(),
 })
 

@@ -98,7 +98,7 @@ export interface ClockCheckDeps {
  */
 export class ClockCheck {
   leaseFields: Pick<ServerLease, 'clockSkewMs' | 'timeSkewMs' | 'clockUncertaintyMs'> = {}
-  /** The latest time that this server, or the cluster before its start, has used. */
+  /** The latest time that this server has used. It starts as the time of the cluster's last lease renewal. */
   latestMs = 0
   /** The pause around the last jump. It spans both times, because a peer that follows first writes with the new one. */
   pause: Outage | undefined
@@ -182,7 +182,8 @@ export class ClockCheck {
       'timeSkewMs' in this.leaseFields ||
       !isSkewed(timeSkewMs) ||
       renewed.some((peer) => !isSkewed((peer.timeSkewMs ?? Infinity) - timeSkewMs))
-    const clockUncertaintyMs = Math.max(runtime.clockUncertaintyMs(), this.latestMs - runtime.wallNowMs())
+    const clockUncertaintyMs =
+      Math.min(0, runtime.wallNowMs() - this.latestMs) || runtime.clockUncertaintyMs()
     this.leaseFields = { clockSkewMs, clockUncertaintyMs, ...(isVerified && { timeSkewMs }) }
   }
 }

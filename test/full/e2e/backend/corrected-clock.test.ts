@@ -4,7 +4,8 @@ import { HOUR_MS, startTimedGame } from '#support/corrected-clock.ts'
 import { eventually } from '#support/eventually.ts'
 import { shiftClocks } from '#support/shifted-clock.ts'
 
-const LATE_EXPIRY = expect.stringContaining('min late, because all clocks have jumped')
+const lateExpiry = (jump: string) =>
+  expect.stringContaining(`min late, because all clocks have jumped ${jump}`)
 
 it.each([
   ['ahead', 2 * HOUR_MS],
@@ -24,7 +25,7 @@ it.each([
   await waitForResult(daily.match)
   await match.move(1_000)
   await waitForResult(match)
-  expect(await doctorErrors()).toEqual([LATE_EXPIRY])
+  expect(await doctorErrors()).toEqual([lateExpiry(errorMs > 0 ? 'back' : 'ahead')])
 })
 
 it('[HEALTH-20] a timer fires and a failing webhook is retried after a restart on an earlier clock', async () => {
@@ -45,5 +46,5 @@ it('[HEALTH-20] a timer fires and a failing webhook is retried after a restart o
 
   await waitForResult(ended.match)
   await waitForResult(running.match)
-  expect(await doctorErrors()).toEqual([LATE_EXPIRY])
+  expect(await doctorErrors()).toEqual([lateExpiry('back')])
 })

@@ -3,6 +3,7 @@ import { MAX_IDLE_MS } from '#src/backend/matches/async/async-match.ts'
 import { BackgroundWork } from '#src/backend/matches/background-work.ts'
 import { ReminderSweep } from '#src/backend/matches/reminders/reminder-sweep.ts'
 import { addToShard } from '#src/backend/matches/reminders/reminders.ts'
+import { OverloadedError } from '#src/base/errors.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { memoryMatchStore } from '#support/memory-matches.ts'
@@ -15,13 +16,17 @@ function setUp(checkMs = 0) {
   const checked: string[] = []
 
   function startServer() {
-    const server = { isAssigned: true }
+    const background = new BackgroundWork(runtime, silentLogger, undefined)
+    const server = {
+      isAssigned: true,
+      stop: (downMs: number) => Promise.all([background.stop(), advance(downMs)]),
+    }
     new ReminderSweep({
       topic: { name: 'duel', queue: 'duel', kind: 'deadlines', priority: 'normal' },
       handle: ({ matchId }) => runtime.sleep(checkMs).then(() => void checked.push(matchId)),
       isAssigned: () => server.isAssigned,
       reportDiscard: () => {},
-      background: new BackgroundWork(runtime, silentLogger, undefined),
+      background,
       store,
       runtime,
     }).start()
@@ -31,7 +36,7 @@ function setUp(checkMs = 0) {
   const remind = (matchId: string, inMs: number) =>
     addToShard(store, 'duel 0', { matchId, dueAtMs: runtime.wallNowMs() + inMs }, runtime.deadline(1_000))
 
-  return { advance, setClock, checked, startServer, remind }
+  return { store, advance, setClock, checked, startServer, remind }
 }
 
 it('[HEALTH-20] checks a pending reminder after the time is set back by less than the age of the saved cursor', async () => {
@@ -65,20 +70,38 @@ it('[HEALTH-20] checks even the latest possible deadline after the time is set b
   expect(checked).toEqual(['match'])
 })
 
-it('[HEALTH-20] handles due reminders between the early checks, and leaves the rest to the next server', async () => {
+it('[HEALTH-20] loses no new reminder if its server stops during the early checks', async () => {
   const { advance, setClock, checked, startServer, remind } = setUp(1_000)
   const server = startServer()
-  await advance(55_000)
-  for (let hour = 1; hour <= 100; hour++) await remind(`hour-${hour}`, hour * HOUR_MS)
+  await advance(100_000)
+  for (let hour = 1; hour <= 200; hour++) await remind(`hour-${hour}`, hour * HOUR_MS)
 
-  setClock(-2 * HOUR_MS)
-  await remind('new', 10_000)
-  await advance(20_000)
-  expect(checked).toContain('new')
-  expect(checked).not.toContain('hour-100')
+  setClock(-200_000)
+  await remind('first', 10_000)
+  await remind('second', 30_000)
+  await advance(25_000)
+  expect(checked).toContain('first')
+  expect(checked).not.toContain('hour-200')
 
-  server.isAssigned = false
+  await server.stop(200_000)
   startServer()
-  await advance(120_000)
-  expect(checked).toContain('hour-100')
+  await advance(10_000)
+  expect(checked).toContain('second')
+})
+
+it('[HEALTH-20] finishes the early checks without repeating any, although reads keep failing', async () => {
+  const { store, advance, setClock, checked, startServer, remind } = setUp()
+  startServer()
+  await remind('handled', 10_000)
+  await advance(100_000)
+  await remind('pending', 25 * 24 * HOUR_MS)
+  let reads = 0
+  const listEntries = store.listEntries.bind(store)
+  store.listEntries = (...query) =>
+    ++reads % 100 === 0 ? Promise.reject(new OverloadedError('slow')) : listEntries(...query)
+
+  setClock(-HOUR_MS / 2)
+  await advance(300_000)
+
+  expect(checked).toEqual(['handled', 'pending'])
 })
