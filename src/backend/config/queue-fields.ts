@@ -120,6 +120,11 @@ const FIELDS = {
     false,
     'Whether backfill also seats players from the queue in private matches.',
   ),
+  rejoin: field(
+    BOOLEAN,
+    false,
+    'Whether backfill can seat a player in a match that they left, or from which its rules removed them. The player returns to the same team. It applies to matches that are created after you set it.',
+  ),
   rules: optional(
     PATH,
     'The rules module that runs the matches on the servers. It cannot be combined with `allocator`.',
@@ -127,7 +132,7 @@ const FIELDS = {
   async: field(
     BOOLEAN,
     false,
-    'Whether the matches are asynchronous: they can last for weeks, and a player can have many at once. It requires `rules`, and cannot be combined with `backfill`, `backfill_private`, `away_seconds` or `max_minutes`. Do not change it while the queue has running matches.',
+    'Whether the matches are asynchronous: they can last for weeks, and a player can have many at once. It requires `rules`, and cannot be combined with `backfill`, `backfill_private`, `rejoin`, `away_seconds` or `max_minutes`. Do not change it while the queue has running matches.',
   ),
   away_seconds: optional(
     number(1, MAX_AWAY_SECONDS),

@@ -16,7 +16,7 @@ const FILE_IN_FOLDER = 'queues.json'
 const MAX_FILE_BYTES = 1024 * 1024
 export const MAX_QUEUES = 100
 const QUEUE_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/
-const LIVE_SETTINGS = ['backfill', 'backfill_private', 'away_seconds', 'max_minutes']
+const LIVE_SETTINGS = ['backfill', 'backfill_private', 'rejoin', 'away_seconds', 'max_minutes']
 
 export interface QueueFile {
   /** Valid only if `errors` is empty. */
@@ -118,6 +118,7 @@ function parseQueue(
     allowsLobbies: read('lobbies') ?? ticketsBy === 'player',
     backfill: read('backfill'),
     backfillsPrivate: read('backfill_private'),
+    allowsRejoin: read('rejoin') || undefined,
     rules: rulesPath === undefined ? undefined : loadModule(rulesPath),
     allocator: read('allocator'),
     allocatorTimeoutMs: toMs(read('allocator_timeout_seconds')),

@@ -12,7 +12,7 @@ export class BackgroundWork {
   readonly #log: Logger
   readonly #tracer: BackgroundTracer | undefined
   readonly #stop = new AbortController()
-  readonly #running = new Set<Promise<void>>()
+  readonly #running = new Set<Promise<unknown>>()
 
   constructor(runtime: Runtime, log: Logger, tracer: BackgroundTracer | undefined) {
     this.#runtime = runtime
@@ -24,17 +24,17 @@ export class BackgroundWork {
     return this.#stop.signal
   }
 
-  /** Never rejects. */
-  run(work: () => Promise<unknown>): Promise<void> {
-    const running: Promise<void> = work()
-      .catch((error: unknown) => {
+  /** Never rejects, but resolves with undefined if the work fails. */
+  run<T>(work: () => Promise<T>): Promise<T | undefined> {
+    const running: Promise<T | undefined> = work()
+      .catch((error: unknown): undefined => {
         if (!(error instanceof OperatingError)) this.#runtime.reportError(error)
         else
           this.#log.debug('background work on a match failed and will be retried', {
             error: errorMessage(error),
           })
       })
-      .then(() => void this.#running.delete(running))
+      .finally(() => this.#running.delete(running))
     this.#running.add(running)
     return running
   }

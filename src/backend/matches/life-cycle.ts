@@ -59,9 +59,11 @@ const STATUS_FIELDS: Record<Exclude<KeyOfAny<Match>, keyof MatchFields>, true> =
   rejection: true,
 }
 
+type CopiedSetting = 'name' | 'teams' | 'teamSize' | 'isAsync' | 'allowsRejoin'
+
 export function draftMatch(
   matchId: string,
-  { name, teams, teamSize, isAsync }: Pick<MatchConfig, 'name' | 'teams' | 'teamSize' | 'isAsync'>,
+  { name, teams, teamSize, isAsync, allowsRejoin }: Pick<MatchConfig, CopiedSetting>,
   pool: string,
   regions: readonly string[],
   members: readonly Member[],
@@ -79,6 +81,7 @@ export function draftMatch(
     members,
     rosterVersion: 1,
     backfill: false,
+    allowsRejoin,
     expiresAtMs: 0,
     stateJson: 'null',
     stateVersion: 0,

@@ -26,6 +26,8 @@ export interface MatchConfig {
   readonly backfill: boolean
   /** True if the matcher can also fill private matches. */
   readonly backfillsPrivate: boolean
+  /** True if the matcher can return a player to a match that they left. */
+  readonly allowsRejoin?: true | undefined
   /** The allocator's URL, which can contain `{region}`. */
   readonly allocator: string | undefined
   readonly allocatorTimeoutMs: number

@@ -32,6 +32,8 @@ export interface MatchFields {
   readonly rosterVersion: number
   /** True if new players can take the free seats while the match is running. */
   readonly backfill: boolean
+  /** True if the queue can seat a player who has left the match. */
+  readonly allowsRejoin?: true | undefined
   readonly expiresAtMs: number
   /** The `…Json` fields are kept as strings, because parsing a malicious value can take 20 ms. */
   readonly stateJson: string
@@ -230,7 +232,7 @@ export interface Rejection {
   readonly reason: string
 }
 
-/** One successful claim. A player who leaves and rejoins is listed once for each claim. */
+/** One successful claim. A player who leaves and rejoins is listed once for each claim, or at most twice with `allowsRejoin`. */
 export interface Member {
   readonly userId: string
   readonly team: number
@@ -295,8 +297,10 @@ export interface Departure {
   readonly isFromLobby?: true
   /** True if the member abandoned a match that had just begun, which leads to a cooldown. */
   readonly isEarly?: true
-  /** True if someone else removed the member, who then cannot rejoin. */
+  /** True if someone else removed the member, who then cannot rejoin without `mayReturn`. */
   readonly isRemoved?: true
+  /** True if only the rules removed the member, from a match that allows rejoins. They can still reject the return. */
+  readonly mayReturn?: true | undefined
 }
 
 export interface Lobby {

@@ -101,25 +101,58 @@ export function freeSeats(match: Match): number[] {
   )
 }
 
-/** Returns the smallest team, or undefined if it has no room for the group. */
-export function chooseTeam(free: readonly number[], groupSize: number): number | undefined {
-  const most = Math.max(...free)
-  return most >= groupSize ? free.indexOf(most) : undefined
+/** Returns the team that the group's players require, or else the smallest. Returns undefined if they disagree or do not fit. */
+export function chooseTeam(free: readonly number[], groupSize: number, required: readonly number[] = []) {
+  const team = required[0] ?? free.indexOf(Math.max(...free))
+  return required.every((other) => other === team) && (free[team] ?? 0) >= groupSize ? team : undefined
 }
 
 /** Returns the team that can seat the group, or undefined if there is none. */
-export function findTeam(match: Match, groupSize: number, requested?: number): number | undefined {
+export function findTeam(match: Match, groupSize: number, required?: readonly number[]): number | undefined {
   if (match.members.length + groupSize > MAX_MEMBERS) return undefined
-  const free = freeSeats(match)
-  if (requested === undefined) return chooseTeam(free, groupSize)
-  return (free[requested] ?? 0) >= groupSize ? requested : undefined
+  return chooseTeam(freeSeats(match), groupSize, required)
+}
+
+/** A player who has played returns to the same team. Otherwise, they could join the winners, or learn both teams' secrets. */
+export function formerTeam({ team, departure }: Member): number | undefined {
+  return departure?.isFromLobby ? undefined : team
+}
+
+export function isBanned({ departure }: Member): boolean {
+  return departure?.isRemoved === true && !departure.mayReturn
+}
+
+/** Returns true if the queue may seat the player again. Takes the player's most recent claim. */
+export function mayRejoin({ allowsRejoin }: Match, member: Member): boolean {
+  return allowsRejoin === true && member.departure !== undefined && !isBanned(member)
+}
+
+/** Finds the member's claim in an earlier row. It is at the same index, unless a rejoin has dropped an old claim since then. */
+export function findEarlier(previous: Match | undefined, member: Member, index: number): Member | undefined {
+  const isSame = (other: Member) =>
+    other.userId === member.userId && other.ticketVersion === member.ticketVersion
+  const likely = previous?.members[index]
+  return likely && isSame(likely) ? likely : previous?.members.find(isSame)
+}
+
+export function newMembers(match: Match, previous: Match | undefined): Member[] {
+  return match.members.filter((member, index) => !findEarlier(previous, member, index))
 }
 
 /** Seating a member keeps the roster version, so that concurrent joins do not void each other. */
 export function addMember<M extends Match>(match: M, member: Member): M {
-  const oldestKept = match.members.length - currentMembers(match).length - MAX_DEPARTED_PROFILES
+  const oldestKept = countDepartures(match) - MAX_DEPARTED_PROFILES
   const { members } = dropProfiles(match, ({ departure }) => (departure?.order ?? Infinity) < oldestKept)
-  return { ...match, members: [...members, member] }
+  if (!match.allowsRejoin || match.status !== 'running') return { ...match, members: [...members, member] }
+
+  // Returning players must not use up `MAX_MEMBERS`. The last claim stays, because a server can still have its ticket.
+  const last = members.findLast(({ userId }) => userId === member.userId)
+  const kept = members.filter((other) => other.userId !== member.userId || other === last)
+  return { ...match, members: [...kept, member] }
+}
+
+export function countDepartures({ members }: Match): number {
+  return Math.max(0, ...members.map(({ departure }) => (departure ? departure.order + 1 : 0)))
 }
 
 /** An ended match's players never change, so it keeps its profiles until it is deleted. */
@@ -144,24 +177,30 @@ export function voidPendingClaims(match: Match): Match {
 }
 
 /** Records that a member has left. Leaving during the first allocation cancels the start. Call `closeIfEmpty` afterward. */
-export function leaveMatch(match: Match, userId: string, nowMs: number, isRemoved = false): Match {
+export function leaveMatch(
+  match: Match,
+  userId: string,
+  nowMs: number,
+  isRemoved = false,
+  mayReturn?: true,
+): Match {
   const member = findMember(match, userId)
   if (!member || !isActive(match)) return match
   // A player must not escape a removal by leaving first.
   if (member.departure)
-    return isRemoved && !member.departure.isRemoved
-      ? updateMember(match, member, { departure: { ...member.departure, isRemoved } })
+    return isRemoved && !isBanned(member)
+      ? updateMember(match, member, { departure: { ...member.departure, isRemoved, mayReturn } })
       : match
   const isFromLobby = match.lobby !== undefined && !hasStarted(match)
   const isEliminated = isRemoved && hasRules(match)
   const departure: Departure = {
-    order: match.members.length - currentMembers(match).length,
+    order: countDepartures(match),
     atMs: nowMs,
     ...(hasRules(match) && { stateVersion: match.stateVersion }),
     ...(isFromLobby
       ? { isFromLobby }
       : !isEliminated && isEarlyLeave(match, member, nowMs) && { isEarly: true }),
-    ...(isRemoved && { isRemoved }),
+    ...(isRemoved && { isRemoved, mayReturn }),
   }
   const left = updateMember(match, member, {
     departure,

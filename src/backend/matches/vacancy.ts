@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { fnv1a } from '../../base/rng.ts'
 import { MAX_MATCH_PLAYERS } from './match-config.ts'
 import { acceptsBackfill, currentRegion, isRunningWithRules, type Match } from './match.ts'
-import { currentMembers, freeSeats, MAX_MEMBERS } from './roster.ts'
+import { currentMembers, formerTeam, freeSeats, MAX_MEMBERS, mayRejoin } from './roster.ts'
 
 /** The free seats of a running match, as they are offered to the matcher. */
 export const vacancySchema = z.object({
@@ -17,13 +17,15 @@ export const vacancySchema = z.object({
   freeSeats: z.array(z.int().min(0).max(MAX_MATCH_PLAYERS)),
   lowestSkill: z.int(),
   highestSkill: z.int(),
-  /** Hashes of the user IDs of the players who left or failed to join. The IDs themselves might not fit in a mesh message. */
+  /** Hashes of the user IDs of the players who may not rejoin or failed to join. The IDs themselves might not fit in a mesh message. */
   excluded: z.array(z.int()),
+  /** The team of each player who may rejoin, by the same hash. */
+  formerTeams: z.record(z.string(), z.int()).optional(),
 })
 
 export type Vacancy = z.infer<typeof vacancySchema>
 
-/** Free seats are offered on every poll, because the matcher forgets offers that are not renewed, but not on every move. */
+/** Unchanged seats are offered again on every poll, because the matcher forgets offers that are not renewed, but not on every move. */
 const OFFER_INTERVAL_MS = 1_500
 
 /** Keeps the matcher informed of one match's free seats. */
@@ -41,10 +43,11 @@ export class VacancyOffer {
 
   update(match: Match, nowMs: number): void {
     const vacancy = toVacancy(match)
-    if (vacancy && nowMs < (this.#sent?.atMs ?? -Infinity) + OFFER_INTERVAL_MS) return
+    const isSame = String(vacancy?.freeSeats) === String(this.#sent?.vacancy.freeSeats)
+    if (isSame && nowMs < (this.#sent?.atMs ?? -Infinity) + OFFER_INTERVAL_MS) return
 
     if (vacancy) this.#send(vacancy, false)
-    else if (this.#sent) this.#send(this.#sent.vacancy, true)
+    else if (this.#sent) this.#send({ ...this.#sent.vacancy, version: match.version }, true)
     this.#sent = vacancy && { vacancy, atMs: nowMs }
   }
 }
@@ -60,7 +63,15 @@ export function toVacancy(match: Match | undefined): Vacancy | undefined {
   if (largestGroup === 0 || match.members.length + largestGroup > MAX_MEMBERS) return undefined
   const { matchId, version, rosterVersion, queue, pool, members } = match
   const skills = currentMembers(match).map(({ skill }) => skill)
-  const departed = members.flatMap(({ userId, departure }) => (departure ? fnv1a(userId) : []))
+
+  const excluded = isRunningWithRules(match) ? [...(match.excludedUserHashes ?? [])] : []
+  const formerTeams: Record<number, number> = {}
+  for (const member of new Map(members.map((claim) => [claim.userId, claim])).values()) {
+    const team = formerTeam(member)
+    if (!member.departure) continue
+    if (!mayRejoin(match, member)) excluded.push(fnv1a(member.userId))
+    else if (team !== undefined) formerTeams[fnv1a(member.userId)] = team
+  }
   return {
     matchId,
     version,
@@ -71,6 +82,7 @@ export function toVacancy(match: Match | undefined): Vacancy | undefined {
     freeSeats: free,
     lowestSkill: Math.min(...skills),
     highestSkill: Math.max(...skills),
-    excluded: isRunningWithRules(match) ? departed.concat(match.excludedUserHashes ?? []) : departed,
+    excluded,
+    formerTeams,
   }
 }

@@ -16,7 +16,7 @@ import {
 import type { LocalMatches } from '../matches/local-matches.ts'
 import type { MatchRows } from '../matches/match-rows.ts'
 import { isActive, type LobbyMatch, type Match, type MatchDraft } from '../matches/match.ts'
-import { voidPendingClaims } from '../matches/roster.ts'
+import { newMembers, voidPendingClaims } from '../matches/roster.ts'
 import { awayUserIds } from '../matches/presence/presence.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { nextVersion } from '../matches/versioned-rows.ts'
@@ -52,8 +52,8 @@ export class MatchStarter {
     this.#deps = deps
   }
 
-  /** Resolves after the ticket claims succeed, fail or are abandoned. The allocation continues in the background. */
-  start(queue: Queue, { teams, regions }: Proposal): Promise<void> {
+  /** Resolves with the stored match, or with undefined if a write fails. The allocation continues in the background. */
+  start(queue: Queue, { teams, regions }: Proposal): Promise<Match | undefined> {
     const { localMatches, gameServers, background, metrics, runtime } = this.#deps
     metrics?.matchChanged(queue.name, 'proposed')
     return background.run(async () => {
@@ -81,6 +81,7 @@ export class MatchStarter {
         // If the row already exists, another server has voided the match.
         outcome = inserted?.status ?? 'void'
         if (inserted) gameServers.allocate(inserted)
+        return inserted
       } finally {
         span?.end({ 'gamemesh.outcome': outcome }, outcome === 'error')
       }
@@ -88,7 +89,7 @@ export class MatchStarter {
   }
 
   /** Seats groups in a running match. One write seats every group that it can, and voids the claims of the others. */
-  fill({ vacancy: { matchId, rosterVersion }, groups }: Fill): Promise<void> {
+  fill({ vacancy: { matchId, rosterVersion }, groups }: Fill): Promise<Match | undefined> {
     const { localMatches, rules, background } = this.#deps
     return background.run(async () => {
       const areClaimed = await Promise.all(groups.map((group) => this.#claim(group, matchId, rosterVersion)))
@@ -103,12 +104,15 @@ export class MatchStarter {
         for (const group of claimed) seating = seatGroup(seating, group, rules, nowMs)
         rejected = seating.rejected
 
-        const isComplete = seating.match.members.length === match.members.length + groups.flat().length
+        const isComplete = newMembers(seating.match, match).length === groups.flat().length
         return isComplete ? seating.match : voidPendingClaims(seating.match)
       }
 
-      await background.withTimeout('high', (deadline) => localMatches.change(matchId, { decide }, deadline))
+      const written = await background.withTimeout('high', (deadline) =>
+        localMatches.change(matchId, { decide }, deadline),
+      )
       await Promise.all(rejected.map(({ offer, reason }) => this.#rejectJoin(offer, reason)))
+      return written
     })
   }
 

@@ -4,12 +4,14 @@ import type { GameServers } from '../matches/hosting/game-servers.ts'
 import type { MatchStarter } from './match-starter.ts'
 import { backfillRound } from './matcher/backfill.ts'
 import type { Pausable } from './matcher/pausable.ts'
+import { proposedVacancy } from './matcher/proposal.ts'
 import { matchRound } from './matcher/round.ts'
 import { isVacancy, type OfferChange, offerKey, queueOf } from './offers.ts'
 import type { MatchmakingMetrics } from './ports.ts'
 import type { Queue, Queues } from './queue.ts'
 import type { Offer } from './ticket.ts'
-import type { Vacancy } from '../matches/vacancy.ts'
+import type { Match } from '../matches/match.ts'
+import { toVacancy, type Vacancy } from '../matches/vacancy.ts'
 
 const ROUND_INTERVAL_MS = 100
 /** Rounds run even when no offer has changed, because the skill and latency limits widen as tickets wait. */
@@ -44,6 +46,8 @@ interface Lease {
   expiresAtMs: number
   readonly isClaimed: boolean
 }
+
+type Write = () => Promise<Match | undefined>
 
 interface QueueState {
   readonly queue: Queue
@@ -83,7 +87,8 @@ export class Matchmaker {
 
   /** Returns the tickets that are waiting in a queue on this server. */
   waiting(queue: string): Offer[] {
-    return this.#unclaimed(queue).filter((offer): offer is Offer => !isVacancy(offer))
+    const leases = this.#states.get(queue)?.leases.values() ?? []
+    return [...leases].flatMap(({ offer, isClaimed }) => (isClaimed || isVacancy(offer) ? [] : offer))
   }
 
   receive({ offer, isWithdrawn }: OfferChange): void {
@@ -92,7 +97,7 @@ export class Matchmaker {
     const { version } = offer
     const key = offerKey(offer)
     const known = state.leases.get(key)
-    // A match's version changes with every move, so a newer version does not show that its seats are still free.
+    // While players are being seated, a newer version can come from a move, and does not show that the seats are still free.
     if (known?.isClaimed && isVacancy(offer)) return
     const isSameVersion = known?.offer.version === version
     if (known && (version < known.offer.version || (isSameVersion && known.isClaimed))) return
@@ -116,33 +121,54 @@ export class Matchmaker {
       if (nowMs < state.nextRoundAtMs) continue
       state.nextRoundAtMs = nowMs + IDLE_ROUND_INTERVAL_MS
       for (const [key, { expiresAtMs }] of state.leases) if (expiresAtMs <= nowMs) state.leases.delete(key)
-      const proposals = (await this.#fillMatches(state)) + (await this.#startMatches(state))
+      const seated = await this.#fillMatches(state)
+      const proposals = seated.size + (await this.#startMatches(state, seated))
       // The round may have stopped early at the claim limit, so run the next round soon.
       if (proposals > 0 || this.#availableClaims <= 0) state.nextRoundAtMs = 0
     }
   }
 
-  /** Backfill needs no game server, so it continues while the allocator is failing or full. */
-  async #fillMatches(state: QueueState): Promise<number> {
+  /**
+   * Returns the tickets that have a seat in a running match. A match gets one write at a time, so some of them wait for
+   * a later round. Backfill needs no game server, so it continues while the allocator is failing or full.
+   */
+  async #fillMatches(state: QueueState): Promise<ReadonlySet<Offer>> {
     const { starter, regions, runtime } = this.#deps
-    const { queue } = state
-    const vacancies = this.#unclaimed(queue.name).filter(isVacancy)
-    if (vacancies.length === 0 || this.#availableClaims <= 0) return 0
-    const offers = this.waiting(queue.name)
-    const fills = await this.#run(
-      backfillRound(offers, vacancies, queue, regions(), runtime.wallNowMs(), this.#availableClaims),
+    const { queue, leases } = state
+    const vacancies: Vacancy[] = []
+    let maxPlayers = this.#availableClaims
+    for (const { offer, isClaimed } of leases.values()) {
+      if (!isVacancy(offer) || !offer.freeSeats.some((free) => free > 0)) continue
+      vacancies.push(offer)
+      if (isClaimed) maxPlayers += offer.freeSeats.reduce((sum, free) => sum + free)
+    }
+    if (vacancies.length === 0 || this.#availableClaims <= 0) return new Set()
+
+    const round = backfillRound(
+      this.waiting(queue.name),
+      vacancies,
+      queue,
+      regions(),
+      runtime.wallNowMs(),
+      maxPlayers,
     )
-    for (const fill of fills ?? [])
-      this.#claim(state, fill.groups.flat(), () => starter.fill(fill), fill.vacancy)
-    return fills?.length ?? 0
+    const fills = (await this.#run(round)) ?? []
+    for (const fill of fills) {
+      const { vacancy, groups, freeSeats } = fill
+      if (leases.get(offerKey(vacancy))?.isClaimed || this.#availableClaims <= 0) continue
+      this.#claim(state, groups.flat(), () => starter.fill(fill), { ...vacancy, freeSeats })
+    }
+    return new Set(fills.flatMap(({ groups }) => groups.flat()))
   }
 
-  async #startMatches(state: QueueState): Promise<number> {
+  async #startMatches(state: QueueState, seated: ReadonlySet<Offer>): Promise<number> {
     const { starter, gameServers, failedStarts, metrics, runtime } = this.#deps
     const { queue } = state
     const offers = this.waiting(queue.name).filter(
-      ({ userId, request }) =>
-        !gameServers.isFull(queue.name, request.pool) && !failedStarts.isBackingOff(queue.name, userId),
+      (offer) =>
+        !seated.has(offer) &&
+        !gameServers.isFull(queue.name, offer.request.pool) &&
+        !failedStarts.isBackingOff(queue.name, offer.userId),
     )
     const regions = offers.length > 0 ? gameServers.usableRegions(queue.name) : []
     if (regions.length === 0 || this.#availableClaims <= 0) return 0
@@ -152,8 +178,10 @@ export class Matchmaker {
     const proposals = await this.#run(matchRound(offers, queue, regions, runtime.wallNowMs(), maxPlayers))
     if (!proposals) return 0
     metrics?.roundCompleted(queue.name)
-    for (const proposal of proposals)
-      this.#claim(state, proposal.teams.flat(), () => starter.start(queue, proposal))
+    for (const proposal of proposals) {
+      const vacancy = queue.backfill ? proposedVacancy(queue, proposal) : undefined
+      this.#claim(state, proposal.teams.flat(), () => starter.start(queue, proposal), vacancy)
+    }
     return proposals.length
   }
 
@@ -171,7 +199,8 @@ export class Matchmaker {
     return undefined
   }
 
-  #claim(state: QueueState, offers: readonly Offer[], write: () => Promise<void>, vacancy?: Vacancy): void {
+  /** `vacancy` has the seats that remain free if the write succeeds. */
+  #claim(state: QueueState, offers: readonly Offer[], write: Write, vacancy?: Vacancy): void {
     // An offer can be withdrawn or replaced while the round is paused.
     if (offers.some((offer) => state.leases.get(offerKey(offer))?.offer !== offer)) return
     state.lastStartAtMs = this.#deps.runtime.monotonicNowMs()
@@ -179,12 +208,19 @@ export class Matchmaker {
     for (const offer of vacancy ? [...offers, vacancy] : offers)
       state.leases.set(offerKey(offer), { offer, expiresAtMs, isClaimed: true })
     this.#claimsInFlight += offers.length
-    void write().then(() => (this.#claimsInFlight -= offers.length))
+    void write().then((match) => {
+      this.#claimsInFlight -= offers.length
+      if (match) this.#updateVacancy(state, match, vacancy)
+    })
   }
 
-  #unclaimed(queue: string): (Offer | Vacancy)[] {
-    const leases = this.#states.get(queue)?.leases.values() ?? []
-    return [...leases].filter(({ isClaimed }) => !isClaimed).map(({ offer }) => offer)
+  /** Takes a match's free seats from the row that a claim wrote, because its players' servers report them later. */
+  #updateVacancy(state: QueueState, match: Match, claimed: Vacancy | undefined): void {
+    const { matchId, version } = match
+    if (claimed) state.leases.delete(offerKey(claimed))
+    // A full match keeps its lease, so that a delayed offer cannot bring its seats back.
+    const offer = toVacancy(match) ?? (claimed && { ...claimed, matchId, version, freeSeats: [] })
+    if (offer) this.receive({ offer, isWithdrawn: false })
   }
 
   /** A backlog waits here as offers, which cost nothing. As queued claims, it would delay session requests. */

@@ -9,7 +9,7 @@ import {
   startTimeMs,
 } from '../matches/match.ts'
 import type { MatchListener } from '../matches/ports.ts'
-import { participants } from '../matches/roster.ts'
+import { newMembers, participants } from '../matches/roster.ts'
 import type { MatchmakingMetrics, QueueSize, TicketListener } from './ports.ts'
 import {
   newestMatches,
@@ -56,8 +56,7 @@ export class QueueMonitor implements MatchListener, TicketListener {
     const { metrics, log } = this.#deps
     const { matchId, version, status, queue } = match
     const startedAtMs = startTimeMs(match)
-    if (previous && hasStarted(previous))
-      this.#countWaits(match, match.members.slice(previous.members.length))
+    if (previous && hasStarted(previous)) this.#countWaits(match, newMembers(match, previous))
     if (status === previous?.status) return
     if (status === 'void' || (status === 'lobby' && previous)) {
       metrics?.matchChanged(queue, 'voided')

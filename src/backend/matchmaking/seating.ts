@@ -1,7 +1,7 @@
 import { fnv1a } from '../../base/rng.ts'
 import { MatchRejectedError, RulesThrottledError, RulesRejectedError } from '../matches/errors.ts'
 import { acceptsBackfill, isRunningWithRules, type Match } from '../matches/match.ts'
-import { findMember, findTeam } from '../matches/roster.ts'
+import { findMember, findTeam, formerTeam, mayRejoin } from '../matches/roster.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { nextVersion } from '../matches/versioned-rows.ts'
 import { type Offer, toMember } from './ticket.ts'
@@ -24,9 +24,14 @@ export function seatGroup(
   nowMs: number,
 ): Seating {
   const { match } = seating
-  const team = findTeam(match, group.length)
+  const formerSeats = group.flatMap(({ userId }) => findMember(match, userId) ?? [])
+  const team = findTeam(
+    match,
+    group.length,
+    formerSeats.flatMap((seat) => formerTeam(seat) ?? []),
+  )
   if (team === undefined || !acceptsBackfill(match)) return seating
-  if (group.some(({ userId }) => findMember(match, userId))) return seating
+  if (!formerSeats.every((seat) => mayRejoin(match, seat))) return seating
 
   const members = group.map((offer) => toMember(offer, nextVersion(offer), team, nowMs))
   try {
@@ -42,7 +47,9 @@ function rejectOrExclude({ match, rejected }: Seating, group: readonly Offer[], 
   if (!(error instanceof MatchRejectedError) || !isRunningWithRules(match)) throw error
 
   const { rejectedJoinCount = 0, excludedUserHashes = [] } = match
-  if (error instanceof RulesRejectedError && rejectedJoinCount < MAX_REJECTED_JOINS)
+  // A player whom this match does not take back can still play in another one.
+  const isReturn = group.some(({ userId }) => findMember(match, userId))
+  if (error instanceof RulesRejectedError && !isReturn && rejectedJoinCount < MAX_REJECTED_JOINS)
     return {
       match: { ...match, rejectedJoinCount: rejectedJoinCount + 1 },
       rejected: [...rejected, ...group.map((offer) => ({ offer, reason: error.message }))],

@@ -1,6 +1,6 @@
 import { SerializedJson } from '../../base/serialized-json.ts'
 import { hasStarted, type Match } from '../matches/match.ts'
-import { participants } from '../matches/roster.ts'
+import { countDepartures, currentMembers, participants } from '../matches/roster.ts'
 
 /**
  * Returns the profiles, the settings and who is ready. If the receiver already has a view with the same
@@ -29,5 +29,6 @@ export function lobbyView(match: Match, isRepeat = false) {
 export function lobbyViewKey(match: Match): string {
   const { members, lobby } = match
   const profileCount = members.filter(({ profileJson }) => profileJson !== undefined).length
-  return `${hasStarted(match)} ${members.length} ${lobby?.profileChanges} ${profileCount}`
+  const joinCount = currentMembers(match).length + countDepartures(match)
+  return `${hasStarted(match)} ${joinCount} ${lobby?.profileChanges} ${profileCount}`
 }

@@ -111,6 +111,7 @@ function drawMatchOptions(
     seed: integerBelow(random, 1_000_000),
     ...(isAsync && { async: true }),
     ...(backfill && { backfill }),
+    ...(queue.allowsRejoin && { rejoin: true }),
     ...(length < seats && { seats }),
   }
 }

@@ -31,7 +31,7 @@ const SLOW_ANSWER_PROBABILITY = 0.3
 
 export type PlaytestQueue = Pick<
   MatchConfig,
-  'teams' | 'teamSize' | 'minPlayers' | 'backfill' | 'awayMs' | 'maxDurationMs' | 'isAsync'
+  'teams' | 'teamSize' | 'minPlayers' | 'backfill' | 'awayMs' | 'maxDurationMs' | 'isAsync' | 'allowsRejoin'
 > & { readonly name?: string }
 
 export interface GameSettings {

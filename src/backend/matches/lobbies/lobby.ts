@@ -3,7 +3,7 @@ import { draftMatch, openLobby } from '../life-cycle.ts'
 import type { MatchConfig } from '../match-config.ts'
 import { acceptsBackfill, type LobbyMatch, type Match, type Member } from '../match.ts'
 import { policyOf } from '../policy.ts'
-import { currentMembers, findTeam, isCurrentMember, MAX_MEMBERS } from '../roster.ts'
+import { currentMembers, findTeam, formerTeam, isBanned, isCurrentMember, MAX_MEMBERS } from '../roster.ts'
 
 /** Keeps one player from using up `MAX_MEMBERS` by leaving and rejoining. */
 export const MAX_JOINS_PER_PLAYER = 20
@@ -46,7 +46,7 @@ export function admit(match: Match, userId: string, requestedTeam: number | unde
   // A pool has no other lobby, so even a player who was removed can rejoin.
   const seats = match.lobby?.isPublic ? [] : match.members.filter((member) => member.userId === userId)
   const earlier = seats.at(-1)
-  if (earlier?.departure?.isRemoved)
+  if (earlier && isBanned(earlier))
     throw new MatchRejectedError('lobby_closed', 'The player was removed from this match and cannot rejoin.')
   if (match.members.length >= MAX_MEMBERS || seats.length >= MAX_JOINS_PER_PLAYER)
     throw new MatchRejectedError(
@@ -54,9 +54,8 @@ export function admit(match: Match, userId: string, requestedTeam: number | unde
       'This match has been joined too many times. Create a new lobby.',
     )
 
-  // A player who has played returns to the same team. Otherwise, they could switch to the winning team.
-  const requiredTeam = earlier && !earlier.departure?.isFromLobby ? earlier.team : requestedTeam
-  const team = findTeam(match, 1, requiredTeam)
+  const requiredTeam = (earlier && formerTeam(earlier)) ?? requestedTeam
+  const team = findTeam(match, 1, requiredTeam === undefined ? [] : [requiredTeam])
   if (team !== undefined) return team
   throw new MatchRejectedError(
     'lobby_full',

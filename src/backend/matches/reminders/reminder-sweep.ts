@@ -123,7 +123,7 @@ export class ReminderSweep {
     this.#checkingEarly.add(shard)
     const end = reminderKey(parseReminder(cursor).dueAtMs + FIRST_LOOKBACK_MS + MAX_IDLE_MS)
     while (cursor < end && !background.stopped.aborted) {
-      const page = await this.#readPage(shard, cursor, end).catch(() => undefined)
+      const page = await background.run(() => this.#readPage(shard, cursor, end))
       if (page) await this.#checkAll(shard, page.due)
       else await this.#pause()
       cursor = page?.next ?? cursor

@@ -102,6 +102,7 @@ const fields = z.object({
   members: z.array(member),
   rosterVersion: z.int(),
   backfill: z.boolean(),
+  allowsRejoin: z.literal(true).optional(),
   expiresAtMs: time,
   stateJson: z.string(),
   stateVersion: z.int(),

@@ -123,7 +123,7 @@ export type RulesOutcome<
       readonly task?: Task | null | undefined
       /** Ends the match, unless it is `null`. Every member receives the result. */
       readonly result?: Result | null | undefined
-      /** The user IDs of the members to remove. They cause no `leave` event, and cannot rejoin. */
+      /** The user IDs of the members to remove. They cause no `leave` event, and cannot return unless the queue has `rejoin`. */
       readonly remove?: readonly string[] | undefined
       /** What happened, for animations and replays. One event can log 4 KiB, and a match 1 MiB. */
       readonly log?: readonly RulesLogEntry<LogData>[] | undefined

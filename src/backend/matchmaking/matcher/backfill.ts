@@ -13,7 +13,6 @@ const MAX_CANDIDATES = 16
 /** An open match, as this round has filled it so far. */
 interface OpenMatch extends Fill {
   readonly groups: (readonly Offer[])[]
-  readonly freeSeats: number[]
   /** The middle of the initial skill range. Each list is sorted by it. */
   readonly skill: number
   lowestSkill: number
@@ -111,9 +110,12 @@ function tryAdd(match: OpenMatch, group: Group, skillWindow: number): boolean {
   const isNearMiddle = Math.abs(group.skill - match.skill) <= skillWindow / 2
   const maxRange = isNearMiddle ? Math.max(skillWindow, match.highestSkill - match.lowestSkill) : skillWindow
   if (highestSkill - lowestSkill > maxRange) return false
-  const team = chooseTeam(match.freeSeats, group.size)
-  if (team === undefined || group.offers.some(({ userId }) => match.vacancy.excluded.includes(fnv1a(userId))))
-    return false
+
+  const { excluded, formerTeams = {} } = match.vacancy
+  const hashes = group.offers.map(({ userId }) => fnv1a(userId))
+  const requiredTeams = hashes.flatMap((hash) => formerTeams[hash] ?? [])
+  const team = chooseTeam(match.freeSeats, group.size, requiredTeams)
+  if (team === undefined || hashes.some((hash) => excluded.includes(hash))) return false
   match.freeSeats[team] = (match.freeSeats[team] ?? 0) - group.size
   match.groups.push(group.offers)
   Object.assign(match, { lowestSkill, highestSkill })

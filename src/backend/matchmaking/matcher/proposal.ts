@@ -1,3 +1,4 @@
+import type { Queue } from '../queue.ts'
 import type { Offer } from '../ticket.ts'
 import type { Vacancy } from '../../matches/vacancy.ts'
 
@@ -12,4 +13,24 @@ export interface Proposal {
 export interface Fill {
   readonly vacancy: Vacancy
   readonly groups: readonly (readonly Offer[])[]
+  /** The seats that remain free on each team. */
+  readonly freeSeats: number[]
+}
+
+/** Returns the seats that the match will have free. It has no ID yet, so its first player's ID stands in. */
+export function proposedVacancy(queue: Queue, { teams, regions }: Proposal): Vacancy {
+  const offers = teams.flat()
+  const skills = offers.map(({ request }) => request.skill)
+  return {
+    matchId: `of ${offers[0]?.userId}`,
+    version: 0,
+    rosterVersion: 0,
+    queue: queue.name,
+    pool: offers[0]?.request.pool ?? '',
+    regions,
+    freeSeats: Array.from({ length: queue.teams }, (_, team) => queue.teamSize - (teams[team]?.length ?? 0)),
+    lowestSkill: Math.min(...skills),
+    highestSkill: Math.max(...skills),
+    excluded: [],
+  }
 }

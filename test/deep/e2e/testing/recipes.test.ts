@@ -21,8 +21,16 @@ function codeBlocks(language: string, page = PAGE): string[] {
   )
 }
 
-const [WORDS = '', QUIZ = '', FIRST_DEPLOY = '', DECK = '', UNDO = '', REACTIONS = '', DICTIONARY = ''] =
-  codeBlocks('ts')
+const [
+  WORDS = '',
+  QUIZ = '',
+  FIRST_DEPLOY = '',
+  DECK = '',
+  UNDO = '',
+  REACTIONS = '',
+  DICTIONARY = '',
+  TABLE = '',
+] = codeBlocks('ts')
 const [PHASES = ''] = codeBlocks('ts', readFileSync(join(ROOT, 'docs/start/boardgame-io.md'), 'utf8'))
 const SECOND_DEPLOY = FIRST_DEPLOY.replace('STARTS_IN_NEW_FORMAT = false', 'STARTS_IN_NEW_FORMAT = true')
 const BEFORE_DEPLOYS = `export function reduce(state, event, { players }) {
@@ -292,5 +300,48 @@ describe('a large dictionary', () => {
     const { digest } = bundleRules(rules)
     writeWords(rules, ['dog'])
     expect(bundleRules(rules).digest).not.toBe(digest)
+  })
+})
+
+describe('an open table', () => {
+  const openTable = () =>
+    startMatch(writeProject(TABLE), { players: ['ann', 'bob'], backfill: true, rejoin: true })
+  const viewOf = (match: Awaited<ReturnType<typeof openTable>>, userId: string) =>
+    match.view(userId) as { round: number; card?: number; dealerCard: number; chips: number }
+
+  it('[RULES-810] deals a newcomer in with the next round, and settles a bet against the dealer', async () => {
+    const match = await openTable()
+    match.join('cat')
+    expect(() => match.move('cat', 1)).toThrow('cannot bet')
+
+    for (let round = 1; round < 10; round++) {
+      const { card = 0, chips } = viewOf(match, 'ann')
+      match.move('ann', round)
+      expect(() => match.move('ann', round)).toThrow('cannot bet')
+      match.advance(15_000)
+      expect(viewOf(match, 'ann').chips).toBe(chips + (card > viewOf(match, 'ann').dealerCard ? 1 : -1))
+    }
+    expect(viewOf(match, 'cat').card).toBeDefined()
+  })
+
+  it('[RULES-810] takes back a player who was away, with the same card and chips', async () => {
+    const match = await openTable()
+    match.move('bob', 1)
+    const before = viewOf(match, 'bob')
+    match.away('bob')
+    expect(match.players).toHaveLength(1)
+
+    match.join('bob')
+    expect(viewOf(match, 'bob')).toEqual({ ...before, chips: 9 })
+  })
+
+  it('[RULES-810] removes a player without chips, and rejects their return', async () => {
+    const match = await openTable()
+    while (match.players.length === 2 && !match.endReason) {
+      const { round, card = 0 } = viewOf(match, 'bob')
+      if (card < 4) match.move('bob', round)
+      match.advance(15_000)
+    }
+    expect(() => match.join('bob')).toThrow('no chips')
   })
 })

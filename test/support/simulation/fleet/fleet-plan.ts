@@ -122,6 +122,8 @@ export interface MatchPlan {
   readonly maxDurationMs: number
   /** If set, the run tests lobbies and backfill in this mode. */
   readonly openSeats?: (typeof QUEUE_MODES)[number]
+  /** True if the queue can return a player to a match that they left. */
+  readonly allowsRejoin?: true
   /** A period in which the allocator responds to `share` of the requests with 429. */
   readonly shortage?: { readonly atMs: number; readonly forMs: number; readonly share: number }
   /** A shutdown of the whole cluster. The run skips this time, so that reminders become due and rows expire. */
@@ -166,6 +168,8 @@ const RARE_STATEMENTS: readonly StatementName[] = [
 
 const MATCH_SEED_INTERVAL = 4
 const TARGETS_PER_MATCH_SEED = 3
+/** Half of the seeds that test backfill also allow rejoins. */
+const REJOIN_SEED_INTERVAL = 24
 /** One in this many matchmaking seeds tests lobbies and backfill. */
 const LOBBY_SEED_INTERVAL = 3
 /** One in this many of the other matchmaking seeds has rematches. */
@@ -224,6 +228,7 @@ function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan
       ...(random.next() < SHARE_OF_SEEDS && { shortage }),
       ...(random.next() < SHARE_WITH_SHUTDOWN && { shutdown }),
       ...(lobbies && { openSeats: lobbies.mode }),
+      ...(lobbies && seed % REJOIN_SEED_INTERVAL >= REJOIN_SEED_INTERVAL / 2 && { allowsRejoin: true }),
       ...((seed + 1) % REMATCH_SEED_INTERVAL === 0 && !lobbies && { hasRematches: true }),
     },
   }

@@ -69,6 +69,7 @@ export const SITUATIONS = [
   'member removed by the host',
   'rematch started',
   'player rejoined',
+  'player rejoined from the queue',
   'running match joined by code',
   'player backfilled',
   'party backfilled',

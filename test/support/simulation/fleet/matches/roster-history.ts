@@ -18,6 +18,8 @@ const MATCH_BURST = 5
 /** Checks every committed change to the members of a match, and that a match's rules were notified of the change. */
 export class RosterHistory {
   readonly #history: MatchHistory
+  /** Every claim that each match has ever listed. */
+  readonly #claims = new Map<string, Member[]>()
   readonly #ticketVersions = new Map<string, Ticket>()
   /** The host of each attempt to start a lobby. */
   readonly #starters: (string | undefined)[] = []
@@ -46,9 +48,18 @@ export class RosterHistory {
       )
     )
       history.fail('a match has more members than seats', matchId)
-    for (const [index, { userId, team, ticketVersion }] of members.entries())
-      history.checkConstant('a roster changed', `${matchId} claim ${index}`, [userId, team, ticketVersion])
-    const added = members.slice(previous && isVisible(previous) ? previous.members.length : 0)
+    // A rejoin may drop a player's old claims, so the positions come from the list of all claims so far.
+    const claims = this.#claims.get(matchId) ?? []
+    const added = members.filter((member) => !claims.some((claim) => isSameClaim(claim, member)))
+    claims.push(...added)
+    this.#claims.set(matchId, claims)
+    const expected = claims.filter(
+      (claim, index) =>
+        members.some((member) => isSameClaim(claim, member)) ||
+        !match.allowsRejoin ||
+        claims.slice(index + 1).filter(({ userId }) => userId === claim.userId).length < 2,
+    )
+    if (describeClaims(members) !== describeClaims(expected)) history.fail('a roster changed', matchId)
     for (const member of added) this.#checkNewMember(match, member, added)
     if (hasRules(match)) this.#checkEvents(match)
     if (match.lobby?.rematch) this.#checkRematch(match, previous, match.lobby.rematch.endedMatchId)
@@ -72,8 +83,11 @@ export class RosterHistory {
       const played = match.members.filter(({ departure }) => !departure?.isFromLobby)
       const firstOrder = Math.min(...played.map(({ departure }) => departure?.order ?? Infinity))
       const claims = played.filter((member) => member.userId === userId)
+      const dropped = (this.#claims.get(match.matchId) ?? []).filter(
+        (claim) => claim.userId === userId && !match.members.some((member) => isSameClaim(claim, member)),
+      )
       if (claims.some(({ departure }) => departure?.order === firstOrder)) return true
-      if (hasStarted(match) || rejectionReason(match, userId)) count += claims.length
+      if (hasStarted(match) || rejectionReason(match, userId)) count += claims.length + dropped.length
     }
     return count >= MATCH_BURST
   }
@@ -102,12 +116,12 @@ export class RosterHistory {
     const ticket = this.#findTicket(member)
     const { queue, pool, party, lobby } = ticket?.request ?? {}
     const earlier = members.slice(0, members.indexOf(member)).findLast((other) => other.userId === userId)
-    if (earlier && (!lobby || !earlier.departure || earlier.departure.isRemoved))
+    if (earlier && (!(lobby || match.allowsRejoin) || !earlier.departure || earlier.departure.isRemoved))
       history.fail('a player was seated again without being allowed to rejoin', detail)
     if (earlier && !earlier.departure?.isFromLobby && earlier.team !== team)
       history.fail('a player changed teams during a match', detail)
     if (ticket && match.lobby && !lobby) history.fail('a stranger was seated in a private match', detail)
-    if (earlier) history.count('player rejoined')
+    if (earlier) history.count(lobby ? 'player rejoined' : 'player rejoined from the queue')
     for (const other of history.matches.values()) {
       const isOngoing = isVisible(other) && isActive(other) && history.nowMs < other.expiresAtMs
       if (other !== match && isOngoing && isCurrentMember(other, userId))
@@ -174,4 +188,12 @@ function seatsOf(match: Match): string {
     .map(({ userId, team }) => `${userId} ${team}`)
     .sort()
     .join()
+}
+
+function isSameClaim(a: Member, b: Member): boolean {
+  return a.userId === b.userId && a.ticketVersion === b.ticketVersion
+}
+
+function describeClaims(members: readonly Member[]): string {
+  return JSON.stringify(members.map(({ userId, team, ticketVersion }) => [userId, team, ticketVersion]))
 }

@@ -79,6 +79,7 @@ export class SimStudio implements Studio {
       name: 'table',
       teamSize: 3,
       backfill: true,
+      allowsRejoin: plan.allowsRejoin,
       rules: plan.openSeats === 'rules' ? directRules(SIM_RULES) : undefined,
     }
     const room = {
