@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { fleet, HEARTBEAT_MS } from '#support/shared-store-servers.ts'
+import { fleet, HEARTBEAT_MS, Servers } from '#support/shared-store-servers.ts'
 
 describe('servers that share a store', () => {
   it('[DISC-1] discover each other without configuration, and every main server knows the regions', async () => {
@@ -119,4 +119,22 @@ describe('servers that share a store', () => {
     expect(main.servers.list()[1]).toMatchObject({ region: 'us', draining: true })
     expect(main.regionHealth.isUnavailable('us')).toBe(true)
   })
+})
+
+it('[DISC-10] two servers find each other within 10 s after a long split, however many others have died', async () => {
+  const world = new Servers()
+  const [main, eu] = [world.start('main'), world.start('eu')]
+  const others = Array.from({ length: 8 }, (_, index) => world.start(`old-${index}`))
+  await world.play(10_000)
+  for (const { simProcess } of others) simProcess.kill()
+  world.cut('main', ['eu'])
+  await world.play(120_000)
+  expect(main.discovery.peerRunIds).toEqual([])
+
+  world.heal('main', ['eu'])
+  await world.play(10_000)
+  expect([main.discovery.peerRunIds, eu.discovery.peerRunIds]).toEqual([
+    [eu.discovery.runId],
+    [main.discovery.runId],
+  ])
 })
