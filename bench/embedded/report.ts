@@ -2,11 +2,22 @@ import type { PartResult } from '../part.ts'
 import { median } from '../statistics.ts'
 import type { WrkResult } from './wrk.ts'
 
-/** `target` is the maximum CPU time per request, as a multiple of the baseline's. */
+/** `limit` is the maximum CPU time per request, as a multiple of the baseline's. */
 const LOADS = [
-  { name: 'bare', label: 'Bare Express handler', target: undefined },
-  { name: 'direct', label: 'Start at a regional server', target: 2.3 },
-  { name: 'through_main', label: 'Start through main', target: 3.6 },
+  { name: 'bare', label: 'Bare Express handler', baseline: 'bare', limit: undefined },
+  {
+    name: 'direct',
+    label: 'Start at a regional server',
+    baseline: 'bare',
+    limit: { ratio: 2.3, label: 'At most' },
+  },
+  { name: 'bare_proxy', label: 'Bare Express proxy and handler', baseline: 'bare_proxy', limit: undefined },
+  {
+    name: 'through_main',
+    label: 'Start through main',
+    baseline: 'bare_proxy',
+    limit: { ratio: 3, label: 'Regression limit:' },
+  },
 ] as const
 
 export type LoadName = (typeof LOADS)[number]['name']
@@ -19,10 +30,10 @@ export interface Sample extends WrkResult {
 }
 
 export function createReport(samples: readonly Sample[]): PartResult {
-  const baseline = summarize(samples, 'bare').cpu_us_per_request
-  const rows = LOADS.map(({ name, label, target }) => {
+  const rows = LOADS.map(({ name, label, baseline, limit }) => {
+    const target = limit?.ratio
     const summary = summarize(samples, name)
-    const ratio = summary.cpu_us_per_request / baseline
+    const ratio = summary.cpu_us_per_request / summarize(samples, baseline).cpu_us_per_request
     const passed = summary.failures === 0 && ratio <= (target ?? 1)
     const cells = [
       label,
@@ -30,14 +41,14 @@ export function createReport(samples: readonly Sample[]): PartResult {
       `${summary.p99_ms.toFixed(0)} ms`,
       `${summary.cpu_us_per_request.toFixed(0)} µs`,
       ratio.toFixed(2),
-      target ?? '',
+      limit ? `${limit.label} ${limit.ratio}` : '',
       summary.failures > 0 ? `${summary.failures} requests failed` : target && (passed ? 'met' : 'missed'),
     ]
     return { name, cells, result: { ...summary, ratio, target, passed } }
   })
   return {
     markdown: [
-      '| Load | Requests per second | p99 | CPU per request | Ratio | Target | Result |',
+      '| Load | Requests per second | p99 | CPU per request | Ratio to its baseline | Target | Result |',
       '|---|---|---|---|---|---|---|',
       ...rows.map(({ cells }) => `| ${cells.join(' | ')} |`),
     ].join('\n'),

@@ -10,23 +10,42 @@ function sample(load: LoadName, microsPerRequest: number, overrides: Partial<Sam
 describe('the report of the session start benchmark', () => {
   it('divides the CPU time of all rounds by the requests of all rounds', () => {
     const direct = [sample('direct', 100, { requests: 3000 }), sample('direct', 500)]
-    const { json } = createReport([sample('bare', 100), ...direct, sample('through_main', 300)])
-    expect(json).toMatchObject({ direct: { cpu_us_per_request: 200, ratio: 2 }, through_main: { ratio: 3 } })
+    const { json } = createReport([
+      sample('bare', 100),
+      ...direct,
+      sample('bare_proxy', 200),
+      sample('through_main', 300),
+    ])
+    expect(json).toMatchObject({
+      direct: { cpu_us_per_request: 200, ratio: 2 },
+      through_main: { ratio: 1.5 },
+    })
   })
 
   it.each([
-    [230, 360, true],
-    [231, 360, false],
-    [230, 361, false],
-  ])('[BEN-4] compares %d µs and %d µs with the targets for a baseline of 100 µs', (direct, main, isMet) => {
-    const report = createReport([sample('bare', 100), sample('direct', direct), sample('through_main', main)])
+    [230, 600, true],
+    [231, 600, false],
+    [230, 601, false],
+  ])('[BEN-4] compares %d µs and %d µs with baselines of 100 µs and 200 µs', (direct, main, isMet) => {
+    const report = createReport([
+      sample('bare', 100),
+      sample('direct', direct),
+      sample('bare_proxy', 200),
+      sample('through_main', main),
+    ])
     expect(report.meetsTargets).toBe(isMet)
     expect(report.markdown.includes('missed')).toBe(!isMet)
+    expect(report.markdown).toContain('Regression limit: 3')
   })
 
   it('[BEN-4] fails if any request failed', () => {
     const failed = sample('direct', 100, { failures: 2 })
-    const report = createReport([sample('bare', 100), failed, sample('through_main', 300)])
+    const report = createReport([
+      sample('bare', 100),
+      failed,
+      sample('bare_proxy', 200),
+      sample('through_main', 300),
+    ])
     expect(report.meetsTargets).toBe(false)
     expect(report.markdown).toContain('2 requests failed')
   })
