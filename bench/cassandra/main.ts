@@ -17,12 +17,13 @@ import { runEndurance } from './endurance.ts'
 import { type MeasuredNode, startNode } from './node.ts'
 import { checkEndurance, formatCosts } from './report.ts'
 
-const PARTS = ['capacity', 'endurance'] as const
+const PARTS = ['bare', 'capacity', 'endurance'] as const
 
 const HELP = `npm run bench -- cassandra [options]
 
   --only <parts>   comma-separated parts to run: ${PARTS.join(', ')} (default: all)
   --players <n>    the start of the capacity search, or the players if only endurance runs (default: 1000)
+  --runs <n>       number of searches for Gamemesh's capacity, on the same node (default: 1)
   --minutes <n>    duration of the endurance run (default: 60)
   --chart <file>   plot the endurance run as SVG
   --json <file>    save the figures of each minute
@@ -34,6 +35,7 @@ async function run(): Promise<void> {
     options: {
       only: { type: 'string' },
       players: { type: 'string', default: '1000' },
+      runs: { type: 'string', default: '1' },
       minutes: { type: 'string', default: '60' },
       chart: { type: 'string' },
       json: { type: 'string' },
@@ -42,6 +44,7 @@ async function run(): Promise<void> {
   })
   if (values.help) return void process.stdout.write(HELP)
   const parts = parseNames('--only', values.only, PARTS)
+  const runs = parsePositiveInteger('--runs', values.runs)
   const minutes = parsePositiveInteger('--minutes', values.minutes)
   let players = parsePositiveInteger('--players', values.players)
 
@@ -52,7 +55,11 @@ async function run(): Promise<void> {
   pin(process.pid, cores.generator)
   const machine = { cores, directory, storeMicros: node.cpuMicros }
 
-  if (parts.includes('capacity')) players = (await compareCapacity(node, machine, players)) / 2
+  if (parts.includes('bare')) {
+    const bare = { ...limit, env: () => ({ CASSANDRA_HOSTS: node.host }) }
+    console.log(`\n${formatCosts([await findCapacity(bare, machine, { players, warmUp: node.warmUp })])}\n`)
+  }
+  if (parts.includes('capacity')) players = (await findLowestCapacity(node, machine, players, runs)) / 2
   if (!parts.includes('endurance')) return
 
   await using running = await RunningSystem.start(gameOn(node, 'endurance'), machine)
@@ -65,16 +72,25 @@ async function run(): Promise<void> {
   if (!meetsTargets(checks)) process.exitCode = 1
 }
 
-/** Returns the capacity of Gamemesh. */
-async function compareCapacity(node: MeasuredNode, machine: Machine, players: number): Promise<number> {
-  const search = { players, warmUp: node.warmUp }
-  const bare = await findCapacity({ ...limit, env: () => ({ CASSANDRA_HOSTS: node.host }) }, machine, search)
-  const ours = await findCapacity(gameOn(node, 'capacity'), machine, search)
-  console.log(`\n${formatCosts([ours, bare])}\n`)
+async function findLowestCapacity(
+  node: MeasuredNode,
+  machine: Machine,
+  players: number,
+  runs: number,
+): Promise<number> {
+  const capacities: number[] = []
+  while (capacities.length < runs) {
+    // A new keyspace keeps the matches of the previous search out of this one.
+    const game = gameOn(node, `capacity_${capacities.length}`)
+    const result = await findCapacity(game, machine, { players, warmUp: node.warmUp })
+    console.log(`\n${formatCosts([result])}\n`)
 
-  const capacity = ours.passed.at(-1)?.players
-  if (capacity === undefined) throw new Error('the first step was already too slow; lower --players')
-  return capacity
+    const capacity = result.passed.at(-1)?.players
+    if (capacity === undefined) throw new Error('the first step was already too slow; lower --players')
+    capacities.push(capacity)
+  }
+  console.log(`Capacity in each run: ${capacities.join(', ')}`)
+  return Math.min(...capacities)
 }
 
 function gameOn({ host }: MeasuredNode, keyspace: string) {
