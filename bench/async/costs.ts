@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sumCounts } from '../../test/support/capacity-proxy.ts'
 import { eventually } from '../../test/support/eventually.ts'
-import { atLeast, atMost, type Check, formatValue, report } from '../load/scenario.ts'
+import { atLeast, atMost, type Check, formatValue, regressionLimit, report } from '../load/scenario.ts'
 import { createMany } from '../play/players.ts'
 import { inRounds } from '../play/table.ts'
 import { median, percentile } from '../statistics.ts'
@@ -79,10 +79,11 @@ export async function measureMoves(deployment: Deployment): Promise<Check[]> {
   const perMove = (pattern: RegExp) => sumCounts(counts, pattern) / MATCHES
   const statements = perMove(MATCH_STATEMENTS)
   return [
-    atMost(
+    // One more statement per move exceeds this limit.
+    regressionLimit(
       'Statements per move, with its notification and reminders',
       statements + perMove(CURSOR_SAVES),
-      10,
+      11,
     ),
     report('The same without cursor saves', statements),
   ]

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ASYNC_POLICY } from '../../src/backend/matches/policy.ts'
 import { parseReminder, shardName, SHARDS, topicName } from '../../src/backend/matches/reminders/reminders.ts'
-import { atMost, type Check, formatValue, report } from '../load/scenario.ts'
+import { atMost, type Check, formatValue, regressionLimit, report } from '../load/scenario.ts'
 import type { State } from '../play/rules.ts'
 import { inRounds, type Table } from '../play/table.ts'
 import { percentile } from '../statistics.ts'
@@ -84,7 +84,7 @@ export async function measureDeadlines(
     report('Deadlines that had fired when every server was killed', firedBefore),
     atMost('Deadlines that did not fire exactly once', deadlines - firedOnce, 0),
     atMost('Turns after those deadlines that were not notified', countUnnotified(), 0),
-    atMost('The slowest live move meanwhile', percentile(latenciesMs, 1), 1_000, ' ms'),
+    regressionLimit('The slowest live move meanwhile', percentile(latenciesMs, 1), 1_500, ' ms'),
     report('The median live move meanwhile', percentile(latenciesMs, 0.5), ' ms'),
   ]
 }

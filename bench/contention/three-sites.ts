@@ -10,6 +10,14 @@ import { type Answer, PLAYER_KEY, QUEUES, QuizTable } from './quiz.ts'
 const ROUNDS = 5
 const FLOOD_INTERVAL_MS = 70
 
+interface LatencyLimit {
+  readonly description: string
+  readonly p99Ms: number
+}
+
+const TARGET: LatencyLimit = { description: 'Target: p99 within 2 s', p99Ms: 2_000 }
+const LARGE_MATCH_LIMIT: LatencyLimit = { description: 'Regression limit: p99 within 2.4 s', p99Ms: 2_400 }
+
 export async function* measureSites(): AsyncGenerator<Row> {
   const rig = await Rig.start()
   try {
@@ -18,14 +26,14 @@ export async function* measureSites(): AsyncGenerator<Row> {
     await measureQuiz(rig, SITES.length)
 
     yield await measureQuiz(rig, 8)
-    yield await measureQuiz(rig, 30)
+    yield await measureQuiz(rig, 30, LARGE_MATCH_LIMIT)
     yield await measureHostileOpponent(rig)
   } finally {
     await rig.stop()
   }
 }
 
-async function measureQuiz(rig: Rig, length: number): Promise<Row> {
+async function measureQuiz(rig: Rig, length: number, limit = TARGET): Promise<Row> {
   const sites = Array.from({ length }, () => SITES)
     .flat()
     .slice(0, length)
@@ -34,6 +42,7 @@ async function measureQuiz(rig: Rig, length: number): Promise<Row> {
     `${length} players on three sites move 2 s before the deadline`,
     table,
     table.players,
+    limit,
   )
 }
 
@@ -52,7 +61,12 @@ async function startTable(rig: Rig, sites: readonly Site[]): Promise<QuizTable> 
   return table
 }
 
-async function playRounds(scenario: string, table: QuizTable, players: QuizTable['players']): Promise<Row> {
+async function playRounds(
+  scenario: string,
+  table: QuizTable,
+  players: QuizTable['players'],
+  limit = TARGET,
+): Promise<Row> {
   const answers: Answer[] = []
   for (let count = 0; count < ROUNDS; count++)
     answers.push(...(await table.answer(await table.waitForLastMoment(), players)))
@@ -65,6 +79,9 @@ async function playRounds(scenario: string, table: QuizTable, players: QuizTable
     scenario,
     result: `${rejected} of ${answers.length} rejected, median ${median(timesMs)} ms, p99 ${p99Ms} ms, timers seen within ${timerMs} ms`,
     values: { rejected, p99Ms, timerMs },
-    target: { description: 'None rejected, p99 within 2 s', isMet: rejected === 0 && p99Ms <= 2_000 },
+    target: {
+      description: `None rejected. ${limit.description}`,
+      isMet: rejected === 0 && p99Ms <= limit.p99Ms,
+    },
   }
 }

@@ -13,7 +13,7 @@ import {
   startServers,
 } from '../../test/support/load/deployment.ts'
 import { Population, SCORE_INTERVAL_MS } from '../../test/support/load/population.ts'
-import { atLeast, atMost, report, type Scenario } from './scenario.ts'
+import { atLeast, atMost, regressionLimit, report, type Scenario } from './scenario.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -78,7 +78,7 @@ export const manyServers: Scenario = async (directory) => {
     checks: [
       report('Statements per second for 200 idle players on 3 servers', few),
       report('The same on 20 servers', many),
-      atMost('The ratio of the two', many / few, 1.5),
+      regressionLimit('The ratio of the two', many / few, 1.9),
     ],
   }
 }

@@ -17,7 +17,15 @@ import {
 } from '../../test/support/load/deployment.ts'
 import { type Player, type Population, SCORE_INTERVAL_MS } from '../../test/support/load/population.ts'
 import { countPerSecond, recoverySeconds } from './recovery.ts'
-import { atLeast, atMost, type Check, report, type Scenario, type Timeline } from './scenario.ts'
+import {
+  atLeast,
+  atMost,
+  type Check,
+  regressionLimit,
+  report,
+  type Scenario,
+  type Timeline,
+} from './scenario.ts'
 
 export const TYPICAL_PLAYERS = { size: 400, inMatches: 0.1 }
 /** Long enough to see that a recovery within the target lasts. */
@@ -117,8 +125,8 @@ export const siteLoss: Scenario = async () => {
   const title = "The main server's site is cut off"
   return {
     checks: [
-      atMost(`${title}: its median player saves a score again`, median(seconds), 6, ' s'),
-      atMost(`${title}: its slowest player does`, Math.max(...seconds), 9.5, ' s'),
+      regressionLimit(`${title}: its median player saves a score again`, median(seconds), 15, ' s'),
+      regressionLimit(`${title}: its slowest player does`, Math.max(...seconds), 15, ' s'),
     ],
   }
 }

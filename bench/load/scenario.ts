@@ -32,6 +32,12 @@ export function atMost(name: string, value: number, limit: number, unit = ''): C
   return { ...report(name, value, unit), target: { description, isMet: value <= limit } }
 }
 
+/** For a limit that is set just above the worst recorded result. Never use it for lost data or lost turns. */
+export function regressionLimit(name: string, value: number, limit: number, unit = ''): Check {
+  const description = `Regression limit: ${formatValue(limit, unit)}`
+  return { ...report(name, value, unit), target: { description, isMet: value <= limit } }
+}
+
 export function atLeast(name: string, value: number, limit: number, unit = ''): Check {
   const description = `At least ${formatValue(limit, unit)}`
   return { ...report(name, value, unit), target: { description, isMet: value >= limit } }

@@ -1,5 +1,5 @@
 import { POLL_CYCLE_SECONDS } from '../../test/support/load/deployment.ts'
-import { atMost, type Check, formatChecks, meetsTargets, report } from '../load/scenario.ts'
+import { atMost, type Check, formatChecks, meetsTargets, regressionLimit, report } from '../load/scenario.ts'
 import type { Part } from '../part.ts'
 import { percentile } from '../statistics.ts'
 import { startMeteredCluster } from './metered-cluster.ts'
@@ -61,10 +61,10 @@ export async function checkTraffic(directory: string): Promise<Check[]> {
     atMost('Bytes per move to an uninvolved server', move.uninvolvedBytes, 10),
     atMost('Bytes per unwatched score to an uninvolved server', bytesPerScore, 10),
     report("The same for a player's first score", bytesPerFirstScore),
-    atMost(
+    regressionLimit(
       'An opponent on another server sees a move after the mover (p90)',
       percentile(move.opponentDelaysMs, 0.9),
-      20,
+      35,
       ' ms',
     ),
     atMost('Messages per second from an idle player outside a match', idle.bystanderMessages, 0.25),

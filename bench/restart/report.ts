@@ -1,5 +1,5 @@
 import { COLORS, drawPanels, type Panel } from '../chart.ts'
-import { atMost, type Check, formatValue, report } from '../load/scenario.ts'
+import { atMost, type Check, formatValue, regressionLimit, report } from '../load/scenario.ts'
 import { median } from '../statistics.ts'
 import { RECOVERY_TIMEOUT_MS, type Result } from './job.ts'
 import type { Scenario } from './scenarios.ts'
@@ -18,17 +18,29 @@ export function titleOf({ title, players }: Scenario): string {
 
 /** Each row lists every run, and the worst run must meet the target. */
 export function check({ scenario: { targets }, runs }: Measurement): Check[] {
-  function row(name: string, read: (run: Result) => number | undefined, limit?: number, unit = ''): Check[] {
+  function row(
+    name: string,
+    read: (run: Result) => number | undefined,
+    limit?: number,
+    unit = '',
+    compare = atMost,
+  ): Check[] {
     const values = runs.flatMap((run) => read(run) ?? [])
     if (values.length === 0) return []
 
     const worst = Math.max(...values)
-    const verdict = limit === undefined ? report(name, worst) : atMost(name, worst, limit, unit)
+    const verdict = limit === undefined ? report(name, worst) : compare(name, worst, limit, unit)
     return [{ ...verdict, result: values.map((value) => formatValue(value, unit)).join('; ') }]
   }
 
   return [
-    row('The last player is back after', (run) => Math.max(...run.backSeconds), targets.seconds, ' s'),
+    row(
+      'The last player is back after',
+      (run) => Math.max(...run.backSeconds),
+      targets.regressionSeconds ?? targets.seconds,
+      ' s',
+      targets.regressionSeconds === undefined ? atMost : regressionLimit,
+    ),
     row('Half are back after', (run) => median(run.backSeconds), undefined, ' s'),
     row('Players who are not back', (run) => run.backSeconds.filter((time) => time === Infinity).length, 0),
     row('Connections per player', (run) => run.connectionsPerPlayer, targets.connectionsPerPlayer),

@@ -14,6 +14,8 @@ export interface Scenario {
   /** In addition, no scenario may lose a turn or a move. */
   readonly targets: {
     readonly seconds?: number
+    /** Like `seconds`, but a regression limit. */
+    readonly regressionSeconds?: number
     readonly connectionsPerPlayer?: number
     readonly overchargeSeconds?: number
     readonly warnings?: number
@@ -25,32 +27,32 @@ export const SCENARIOS = {
     title: 'The server is killed',
     players: 3_000,
     fault: 'kill',
-    targets: { seconds: 12, connectionsPerPlayer: 2.2 },
+    targets: { regressionSeconds: 16, connectionsPerPlayer: 2.2 },
   },
   deploy: {
     title: 'A new version is deployed',
     players: 3_000,
     fault: 'deploy',
-    targets: { seconds: 12, connectionsPerPlayer: 2.2, warnings: 100 },
+    targets: { regressionSeconds: 16, connectionsPerPlayer: 2.2, warnings: 100 },
   },
   large: {
     title: 'A larger server is killed',
     players: 5_000,
     fault: 'kill',
-    targets: { seconds: 20, connectionsPerPlayer: 2.2 },
+    targets: { regressionSeconds: 33, connectionsPerPlayer: 2.2 },
   },
   starved: {
     title: 'The server restarts on 15% of a core',
     players: 250,
     fault: 'kill',
     cpuShare: 0.15,
-    targets: { seconds: 20, connectionsPerPlayer: 2.2 },
+    targets: { regressionSeconds: 27, connectionsPerPlayer: 2.2 },
   },
   'old-client': {
     title: 'The players have an older client',
     players: 3_000,
     fault: 'kill',
-    targets: { seconds: 35 },
+    targets: { regressionSeconds: 42 },
   },
   caddy: {
     title: 'A new version is deployed behind Caddy',

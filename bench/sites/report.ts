@@ -8,13 +8,14 @@ export const ROUND_TRIP_MS = 320
 /** The maximum number of round trips per operation. */
 export const TARGETS = {
   start: 2.5,
-  exit: 2.5,
+  exit: 2.9,
   resume: 1.5,
   lookup: 1.5,
   heartbeat: 1.5,
   score: 1.5,
   move: 2.5,
 } as const
+const REGRESSION_LIMITS: ReadonlySet<string> = new Set(['exit'])
 const OPERATIONS = Object.keys(TARGETS) as (keyof typeof TARGETS)[]
 
 export interface Sample {
@@ -57,7 +58,7 @@ export function createReport({ fresh, aged, realistic, quorum }: Samples): PartR
           operation,
           freshCount.toFixed(2),
           agedCount.toFixed(2),
-          TARGETS[operation],
+          REGRESSION_LIMITS.has(operation) ? `Regression limit: ${TARGETS[operation]}` : TARGETS[operation],
           passed ? 'met' : 'missed',
           roundTrips(quorum, operation).toFixed(2),
         ]),

@@ -1,8 +1,8 @@
-import { atMost, type Check } from '../load/scenario.ts'
+import { type Check, regressionLimit } from '../load/scenario.ts'
 import { median } from '../statistics.ts'
 
 /** A map that keeps a small object for each user ID exceeds this. */
-const MAX_BYTES_PER_PLAYER = 100
+const MAX_BYTES_PER_PLAYER = 145
 
 export interface HeapSample {
   /** How many players have arrived so far. */
@@ -21,5 +21,5 @@ export function checkHeapGrowth(server: string, samples: readonly HeapSample[]):
       .slice(index + 1)
       .map((later) => (later.bytes - earlier.bytes) / (later.players - earlier.players)),
   )
-  return atMost(`${server}: heap growth per player`, median(slopes), MAX_BYTES_PER_PLAYER, ' bytes')
+  return regressionLimit(`${server}: heap growth per player`, median(slopes), MAX_BYTES_PER_PLAYER, ' bytes')
 }

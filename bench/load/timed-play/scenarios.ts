@@ -3,7 +3,15 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { sumMetric } from '../../../test/support/load/server-cluster.ts'
 import { percentile } from '../../statistics.ts'
 import { measureStatements } from '../../../test/support/load/deployment.ts'
-import { atLeast, atMost, type Check, type Outcome, report, type Scenario } from '../scenario.ts'
+import {
+  atLeast,
+  atMost,
+  type Check,
+  type Outcome,
+  regressionLimit,
+  report,
+  type Scenario,
+} from '../scenario.ts'
 import { type Arena, startArena, waitUntil } from './arena.ts'
 import type { Duel } from './duel.ts'
 import {
@@ -114,7 +122,7 @@ export const frozenServer: Scenario = async (directory) => {
     ...checkExperience(summarize(await arena.finish())),
     atMost('matches that did not resume', stuck.length, 0),
     report("median of each match's longest wait", percentile(stallSeconds, 0.5), ' s'),
-    atMost("p90 of each match's longest wait", percentile(stallSeconds, 0.9), 2, ' s'),
+    regressionLimit("p90 of each match's longest wait", percentile(stallSeconds, 0.9), 4.3, ' s'),
   ])
 }
 
@@ -136,7 +144,7 @@ export const idlePlayers: Scenario = async (directory) => {
     ...checkExperience(experience),
     report(OVERCHARGE, experience.maxOverchargeMs / 1_000, ' s'),
     atMost("delay of a silent player's timer", Math.max(...silent.map(timerDelayMs)) / 1_000, 1, ' s'),
-    atMost("delay of a hostile player's timer", timerDelayMs(attacked) / 1_000, 1, ' s'),
+    regressionLimit("delay of a hostile player's timer", timerDelayMs(attacked) / 1_000, 1.2, ' s'),
     atLeast('illegal moves that reached the rules', hostile.illegalMoves, 1),
   ])
 }

@@ -16,6 +16,17 @@ describe('the report of the sites benchmark', () => {
     })
   })
 
+  it.each([
+    [2.9, true],
+    [3, false],
+  ])('[BEN-4] compares an exit of %d round trips with its regression limit', (exit, meetsTargets) => {
+    const fresh = samples({ ...ON_TARGET, exit: 320 * exit })
+    expect(createReport({ fresh, aged: fresh, realistic: [], quorum: [] })).toMatchObject({
+      markdown: expect.stringContaining('Regression limit: 2.9'),
+      meetsTargets,
+    })
+  })
+
   it.each(['fresh', 'aged'])('[BEN-4] fails if only the %s sessions miss a target', (kind) => {
     const onTarget = { fresh: samples(ON_TARGET), aged: samples(ON_TARGET), realistic: [], quorum: [] }
     expect(createReport({ ...onTarget, [kind]: samples({ ...ON_TARGET, lookup: 640 }) })).toMatchObject({
