@@ -128,8 +128,12 @@ export type InProcessServer = Server & Address
 
 /** Runs the servers in the test's own process through the public API, which is far cheaper than starting processes. */
 export class InProcessCluster extends Cluster<InProcessServer> {
-  constructor(settings: Settings = {}) {
+  readonly #expectsErrors: boolean
+
+  /** The servers log their errors to the test's output, unless the test expects errors. */
+  constructor(settings: Settings = {}, { expectsErrors = false } = {}) {
     super({ LOG_LEVEL: 'error', REQUEST_TIMEOUT_SECONDS: '60', ...settings })
+    this.#expectsErrors = expectsErrors
   }
 
   /** Creates a server that does not listen yet. */
@@ -137,6 +141,8 @@ export class InProcessCluster extends Cluster<InProcessServer> {
     // Imported lazily, so that a test that only starts processes does not load the backend.
     const { createServer, loadConfig } = await import('../../src/backend/index.ts')
     const config = loadConfig({ PORT: String(await freePorts(1)), ...this.environment(settings) })
+    // The logger has this level, although LOG_LEVEL does not offer it.
+    if (this.#expectsErrors) Object.assign(config, { logLevel: 'silent' })
     const server = await createServer(config, options)
     this.cleanup.defer(() => server.close())
     return server

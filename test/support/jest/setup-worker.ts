@@ -18,6 +18,12 @@ registerHooks({
       : next(url, context),
 })
 
+// The browser tests strip types with an experimental function, which would warn in every worker.
+const [printWarning] = process.listeners('warning')
+process.removeAllListeners('warning').on('warning', (warning) => {
+  if (!warning.message.startsWith('stripTypeScriptTypes')) printWarning?.(warning)
+})
+
 // Jest disconnects when the run ends or Jest is killed. Processes that a failed test left behind must not outlive the worker.
 process.once('disconnect', () => {
   killDescendants()

@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import { type Campaign, runCampaign } from '#src/cli/campaign.ts'
 
 interface Options {
@@ -42,7 +42,9 @@ describe('a multi-seed campaign', () => {
       if (result === 60) process.emit('SIGINT')
       return []
     }
+    const write = jest.spyOn(process.stderr, 'write').mockReturnValue(true)
     const stopped = runCampaign({ ...campaign, options: { endlessSeed: 7 }, describeFailure })
-    expect(await stopped).toEqual({ results: [50, 60], isComplete: false })
+    const outcome = await stopped.finally(() => write.mockRestore())
+    expect(outcome).toEqual({ results: [50, 60], isComplete: false })
   })
 })

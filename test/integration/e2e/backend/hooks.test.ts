@@ -4,7 +4,7 @@ import type { BeforeStart } from '#src/backend/index.ts'
 import { InProcessCluster, waitForRegions } from '#support/cluster.ts'
 import { httpError } from '#support/http-error.ts'
 
-const servers = new InProcessCluster()
+const servers = new InProcessCluster({}, { expectsErrors: true })
 /** The regions whose hook ran, by user. */
 const calls = new Map<string, string[]>()
 const urls: Record<string, string> = {}
