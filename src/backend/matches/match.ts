@@ -299,7 +299,7 @@ export interface Departure {
   readonly isEarly?: true
   /** True if someone else removed the member, who then cannot rejoin without `mayReturn`. */
   readonly isRemoved?: true
-  /** True if only the rules removed the member, from a match that allows rejoins. They can still reject the return. */
+  /** True if only the rules removed the member, from a match that allows rejoins. */
   readonly mayReturn?: true | undefined
 }
 

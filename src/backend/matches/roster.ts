@@ -129,8 +129,7 @@ export function mayRejoin({ allowsRejoin }: Match, member: Member): boolean {
 
 /** Finds the member's claim in an earlier row. It is at the same index, unless a rejoin has dropped an old claim since then. */
 export function findEarlier(previous: Match | undefined, member: Member, index: number): Member | undefined {
-  const isSame = (other: Member) =>
-    other.userId === member.userId && other.ticketVersion === member.ticketVersion
+  const isSame = (one: Member) => one.userId === member.userId && one.ticketVersion === member.ticketVersion
   const likely = previous?.members[index]
   return likely && isSame(likely) ? likely : previous?.members.find(isSame)
 }
@@ -145,10 +144,9 @@ export function addMember<M extends Match>(match: M, member: Member): M {
   const { members } = dropProfiles(match, ({ departure }) => (departure?.order ?? Infinity) < oldestKept)
   if (!match.allowsRejoin || match.status !== 'running') return { ...match, members: [...members, member] }
 
-  // Returning players must not use up `MAX_MEMBERS`. The last claim stays, because a server can still have its ticket.
-  const last = members.findLast(({ userId }) => userId === member.userId)
-  const kept = members.filter((other) => other.userId !== member.userId || other === last)
-  return { ...match, members: [...kept, member] }
+  // Returning players must not use up `MAX_MEMBERS`. The previous claim stays, or a stale read would show its ticket as waiting.
+  const dropped = members.filter(({ userId }) => userId === member.userId).slice(0, -1)
+  return { ...match, members: [...members.filter((other) => !dropped.includes(other)), member] }
 }
 
 export function countDepartures({ members }: Match): number {
@@ -176,14 +174,10 @@ export function voidPendingClaims(match: Match): Match {
   return { ...match, rosterVersion: match.rosterVersion + 1 }
 }
 
-/** Records that a member has left. Leaving during the first allocation cancels the start. Call `closeIfEmpty` afterward. */
-export function leaveMatch(
-  match: Match,
-  userId: string,
-  nowMs: number,
-  isRemoved = false,
-  mayReturn?: true,
-): Match {
+/** Records that a member has left, or by whom they were removed. Leaving during the first allocation cancels the start. Call `closeIfEmpty` afterward. */
+export function leaveMatch(match: Match, userId: string, nowMs: number, by?: 'rules' | 'remover'): Match {
+  const isRemoved = by !== undefined
+  const mayReturn = by === 'rules' ? match.allowsRejoin : undefined
   const member = findMember(match, userId)
   if (!member || !isActive(match)) return match
   // A player must not escape a removal by leaving first.

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { fnv1a } from '../../base/rng.ts'
+import { openTuple } from '../../platform/tolerant-reader.ts'
 import { MAX_MATCH_PLAYERS } from './match-config.ts'
 import { acceptsBackfill, currentRegion, isRunningWithRules, type Match } from './match.ts'
 import { currentMembers, formerTeam, freeSeats, MAX_MEMBERS, mayRejoin } from './roster.ts'
@@ -17,15 +18,15 @@ export const vacancySchema = z.object({
   freeSeats: z.array(z.int().min(0).max(MAX_MATCH_PLAYERS)),
   lowestSkill: z.int(),
   highestSkill: z.int(),
-  /** Hashes of the user IDs of the players who may not rejoin or failed to join. The IDs themselves might not fit in a mesh message. */
+  /** Hashes of the user IDs that the match does not accept. The IDs themselves might not fit in a mesh message. */
   excluded: z.array(z.int()),
-  /** The team of each player who may rejoin, by the same hash. */
-  formerTeams: z.record(z.string(), z.int()).optional(),
+  /** The hash and the team of each player who may rejoin only that team. */
+  formerTeams: z.array(openTuple([z.int(), z.int()])).optional(),
 })
 
 export type Vacancy = z.infer<typeof vacancySchema>
 
-/** Unchanged seats are offered again on every poll, because the matcher forgets offers that are not renewed, but not on every move. */
+/** The matcher forgets an offer that is not renewed. This is short enough that every poll renews it. */
 const OFFER_INTERVAL_MS = 1_500
 
 /** Keeps the matcher informed of one match's free seats. */
@@ -65,12 +66,11 @@ export function toVacancy(match: Match | undefined): Vacancy | undefined {
   const skills = currentMembers(match).map(({ skill }) => skill)
 
   const excluded = isRunningWithRules(match) ? [...(match.excludedUserHashes ?? [])] : []
-  const formerTeams: Record<number, number> = {}
+  const formerTeams: [number, number][] = []
   for (const member of new Map(members.map((claim) => [claim.userId, claim])).values()) {
-    const team = formerTeam(member)
     if (!member.departure) continue
     if (!mayRejoin(match, member)) excluded.push(fnv1a(member.userId))
-    else if (team !== undefined) formerTeams[fnv1a(member.userId)] = team
+    else if (formerTeam(member) !== undefined) formerTeams.push([fnv1a(member.userId), member.team])
   }
   return {
     matchId,

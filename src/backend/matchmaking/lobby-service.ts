@@ -218,7 +218,8 @@ export class LobbyService {
     let remaining = isJoinRejected ? voidPendingClaims(match) : seated
     if (isCauseUnknown) remaining = recordFailedStart(seated, nowMs)
     for (const { userId } of currentMembers(match))
-      if (isCauseUnknown || rejected.includes(userId)) remaining = leaveMatch(remaining, userId, nowMs, true)
+      if (isCauseUnknown || rejected.includes(userId))
+        remaining = leaveMatch(remaining, userId, nowMs, 'rules')
 
     const written = await attempt.writeMatch(match, closeIfEmpty(remaining, nowMs))
     if (!isJoinRejected) return ticketState(ticket, written)

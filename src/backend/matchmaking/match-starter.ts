@@ -88,7 +88,10 @@ export class MatchStarter {
     })
   }
 
-  /** Seats groups in a running match. One write seats every group that it can, and voids the claims of the others. */
+  /**
+   * Seats groups in a running match. One write seats every group that it can, and voids the claims of the others.
+   * Resolves with the stored match, or with undefined if a write fails or the match accepts none of the groups.
+   */
   fill({ vacancy: { matchId, rosterVersion }, groups }: Fill): Promise<Match | undefined> {
     const { localMatches, rules, background } = this.#deps
     return background.run(async () => {
@@ -96,6 +99,7 @@ export class MatchStarter {
       const claimed = groups.filter((_group, index) => areClaimed[index])
 
       let rejected: Seating['rejected'] = []
+      let isAllRejected = false
       const decide = (match: Match, nowMs: number) => {
         rejected = []
         if (match.rosterVersion !== rosterVersion || !isActive(match)) return match
@@ -104,15 +108,16 @@ export class MatchStarter {
         for (const group of claimed) seating = seatGroup(seating, group, rules, nowMs)
         rejected = seating.rejected
 
-        const isComplete = newMembers(seating.match, match).length === groups.flat().length
-        return isComplete ? seating.match : voidPendingClaims(seating.match)
+        const seatedCount = newMembers(seating.match, match).length
+        isAllRejected = claimed.length > 0 && seatedCount === 0
+        return seatedCount === groups.flat().length ? seating.match : voidPendingClaims(seating.match)
       }
 
       const written = await background.withTimeout('high', (deadline) =>
         localMatches.change(matchId, { decide }, deadline),
       )
       await Promise.all(rejected.map(({ offer, reason }) => this.#rejectJoin(offer, reason)))
-      return written
+      return isAllRejected ? undefined : written
     })
   }
 

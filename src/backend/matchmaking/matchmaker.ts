@@ -121,15 +121,15 @@ export class Matchmaker {
       if (nowMs < state.nextRoundAtMs) continue
       state.nextRoundAtMs = nowMs + IDLE_ROUND_INTERVAL_MS
       for (const [key, { expiresAtMs }] of state.leases) if (expiresAtMs <= nowMs) state.leases.delete(key)
-      const seated = await this.#fillMatches(state)
-      const proposals = seated.size + (await this.#startMatches(state, seated))
+      const reserved = await this.#fillMatches(state)
+      const proposals = reserved.size + (await this.#startMatches(state, reserved))
       // The round may have stopped early at the claim limit, so run the next round soon.
       if (proposals > 0 || this.#availableClaims <= 0) state.nextRoundAtMs = 0
     }
   }
 
   /**
-   * Returns the tickets that have a seat in a running match. A match gets one write at a time, so some of them wait for
+   * Returns the tickets for which a running match has a seat. A match gets one write at a time, so some of them wait for
    * a later round. Backfill needs no game server, so it continues while the allocator is failing or full.
    */
   async #fillMatches(state: QueueState): Promise<ReadonlySet<Offer>> {
@@ -144,14 +144,8 @@ export class Matchmaker {
     }
     if (vacancies.length === 0 || this.#availableClaims <= 0) return new Set()
 
-    const round = backfillRound(
-      this.waiting(queue.name),
-      vacancies,
-      queue,
-      regions(),
-      runtime.wallNowMs(),
-      maxPlayers,
-    )
+    const offers = this.waiting(queue.name)
+    const round = backfillRound(offers, vacancies, queue, regions(), runtime.wallNowMs(), maxPlayers)
     const fills = (await this.#run(round)) ?? []
     for (const fill of fills) {
       const { vacancy, groups, freeSeats } = fill
@@ -161,12 +155,12 @@ export class Matchmaker {
     return new Set(fills.flatMap(({ groups }) => groups.flat()))
   }
 
-  async #startMatches(state: QueueState, seated: ReadonlySet<Offer>): Promise<number> {
+  async #startMatches(state: QueueState, reserved: ReadonlySet<Offer>): Promise<number> {
     const { starter, gameServers, failedStarts, metrics, runtime } = this.#deps
     const { queue } = state
     const offers = this.waiting(queue.name).filter(
       (offer) =>
-        !seated.has(offer) &&
+        !reserved.has(offer) &&
         !gameServers.isFull(queue.name, offer.request.pool) &&
         !failedStarts.isBackingOff(queue.name, offer.userId),
     )
@@ -210,7 +204,10 @@ export class Matchmaker {
     this.#claimsInFlight += offers.length
     void write().then((match) => {
       this.#claimsInFlight -= offers.length
-      if (match) this.#updateVacancy(state, match, vacancy)
+      // After a failure, the match has no seats until the lease expires, which is the backoff.
+      if (!match) vacancy?.freeSeats.fill(0)
+      // Until the lease expires, players also wait for the seats of a match that has no game server yet.
+      else if (match.status !== 'placing') this.#updateVacancy(state, match, vacancy)
     })
   }
 

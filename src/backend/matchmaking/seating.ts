@@ -25,11 +25,8 @@ export function seatGroup(
 ): Seating {
   const { match } = seating
   const formerSeats = group.flatMap(({ userId }) => findMember(match, userId) ?? [])
-  const team = findTeam(
-    match,
-    group.length,
-    formerSeats.flatMap((seat) => formerTeam(seat) ?? []),
-  )
+  const requiredTeams = formerSeats.flatMap((seat) => formerTeam(seat) ?? [])
+  const team = findTeam(match, group.length, requiredTeams)
   if (team === undefined || !acceptsBackfill(match)) return seating
   if (!formerSeats.every((seat) => mayRejoin(match, seat))) return seating
 

@@ -111,9 +111,9 @@ function tryAdd(match: OpenMatch, group: Group, skillWindow: number): boolean {
   const maxRange = isNearMiddle ? Math.max(skillWindow, match.highestSkill - match.lowestSkill) : skillWindow
   if (highestSkill - lowestSkill > maxRange) return false
 
-  const { excluded, formerTeams = {} } = match.vacancy
+  const { excluded, formerTeams = [] } = match.vacancy
   const hashes = group.offers.map(({ userId }) => fnv1a(userId))
-  const requiredTeams = hashes.flatMap((hash) => formerTeams[hash] ?? [])
+  const requiredTeams = formerTeams.flatMap(([hash, team]) => (hashes.includes(hash) ? team : []))
   const team = chooseTeam(match.freeSeats, group.size, requiredTeams)
   if (team === undefined || hashes.some((hash) => excluded.includes(hash))) return false
   match.freeSeats[team] = (match.freeSeats[team] ?? 0) - group.size

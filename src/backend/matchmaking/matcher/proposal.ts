@@ -17,12 +17,12 @@ export interface Fill {
   readonly freeSeats: number[]
 }
 
-/** Returns the seats that the match will have free. It has no ID yet, so its first player's ID stands in. */
+/** Returns the seats that the match will have free. The match has no ID yet, so the vacancy is named after a player. */
 export function proposedVacancy(queue: Queue, { teams, regions }: Proposal): Vacancy {
   const offers = teams.flat()
   const skills = offers.map(({ request }) => request.skill)
   return {
-    matchId: `of ${offers[0]?.userId}`,
+    matchId: `proposed for ${offers[0]?.userId}`,
     version: 0,
     rosterVersion: 0,
     queue: queue.name,

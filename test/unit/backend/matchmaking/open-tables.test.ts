@@ -4,7 +4,7 @@ import { filterForPlayer, readTail } from '#src/backend/matches/log/match-log.ts
 import { currentMembers, departedUserIds, MAX_MEMBERS } from '#src/backend/matches/roster.ts'
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import { toParty } from '#src/backend/matchmaking/ticket.ts'
-import { createCluster } from '#support/backend/match-cluster.ts'
+import { ALLOCATOR, createCluster, READY } from '#support/backend/match-cluster.ts'
 import { directRules } from '#support/direct-rules.ts'
 
 const TABLE = { teams: 1, teamSize: 6, minPlayers: 2, widenMs: 0, backfill: true }
@@ -28,7 +28,7 @@ function setUp(queue: Partial<Queue> = {}, writeMs = 0) {
   return {
     ...cluster,
 
-    async arrive(userIds: readonly string[], intervalMs: number) {
+    arrive: async (userIds: readonly string[], intervalMs: number) => {
       for (const userId of userIds) {
         connect(userId)
         void put(userId)
@@ -38,7 +38,7 @@ function setUp(queue: Partial<Queue> = {}, writeMs = 0) {
     },
 
     /** Returns the number of the players in each match, or waiting, starting with the first player's. */
-    async countByMatch(userIds: readonly string[]) {
+    countByMatch: async (userIds: readonly string[]) => {
       const states = await Promise.all(userIds.map(get))
       const groups = Map.groupBy(states, ({ status, match }) =>
         status === 'matched' ? match?.matchId : status,
@@ -81,6 +81,30 @@ it('[TABLE-1] a seat is offered as soon as a player leaves it', async () => {
   for (const userId of ['ann', 'bob', 'cat']) await put(userId)
   await advance(500)
   expect(await countByMatch(['player-0', 'ann', 'bob', 'cat'])).toEqual([4])
+})
+
+it('[TABLE-1] players wait for a match that is getting its game server', async () => {
+  const { arrive, countByMatch, faults, runtime, advance } = setUp({ rules: undefined, allocator: ALLOCATOR })
+  faults.allocate = () => runtime.sleep(2_000).then(() => READY)
+  await arrive(names(12), 150)
+  await advance(5_000)
+  expect(await countByMatch(names(12))).toEqual([6, 6])
+})
+
+it('[TABLE-1] rules that fail at every join do not keep players from starting matches', async () => {
+  const join = jest.fn(() => {
+    throw new Error('a bug in the rules')
+  })
+  const rules = directRules({
+    reduce: (_state, { type }) => (type === 'join' ? join() : { state: 0 }),
+    view: () => null,
+  })
+  const { arrive, get } = setUp({ rules })
+  await arrive(names(300), 20)
+
+  const states = await Promise.all(names(300).map(get))
+  expect(states.filter(({ status }) => status === 'waiting').length).toBeLessThan(75)
+  expect(join.mock.calls.length).toBeLessThan(300)
 })
 
 describe('with rejoin', () => {
