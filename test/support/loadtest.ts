@@ -46,6 +46,7 @@ export function startLoadtest(folder: string, flags: string, environment: object
       const before = shownMoves().at(-1) ?? 0
       await eventually('the players move', () => shownMoves().some((shown) => shown >= before + count))
     },
+    waitForError: () => eventually('a player gets an error', () => /[1-9]\d* errors/.test(written().stderr)),
     [Symbol.dispose]: () => signal('SIGKILL'),
   }
 }

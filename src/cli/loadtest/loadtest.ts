@@ -6,7 +6,7 @@ import { file } from '../../platform/config/settings.ts'
 import { createMoveLister } from '../../testing/load-rules.ts'
 import { type Command, count, runCommand, UsageError } from '../flags.ts'
 import { PLAYER_FLAGS } from '../playtest/playtest.ts'
-import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../terminal.ts'
+import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_USAGE, printNotice } from '../terminal.ts'
 import { formatReport } from './report.ts'
 import { MAX_PLAYERS, runLoad } from './run-load.ts'
 import { withTarget } from './target.ts'
@@ -20,7 +20,7 @@ const LOADTEST = {
     url: {
       placeholder: 'URL',
       parse: serverUrl,
-      description: 'any server of the cluster to test',
+      description: 'any server of the cluster to test; needs --players',
       defaultDescription: 'start server.ts on temporary data',
     },
     players: { ...count('number of players', 1, MAX_PLAYERS), defaultDescription: 'find the capacity' },
@@ -32,12 +32,15 @@ const LOADTEST = {
     ...PLAYER_FLAGS,
     json: { description: 'print the report as JSON' },
   },
-  notes: 'Your hooks and webhooks run. A lost move causes exit status 1. See docs/operate/load-testing.md.',
+  notes: 'Your hooks and webhooks run. A failed test causes exit status 1. See docs/operate/load-testing.md.',
 } satisfies Command
 
 export function loadtest(argv: readonly string[]): Promise<number> {
   return runCommand(LOADTEST, argv, async ({ flags }) => {
     const { players, seconds, think: thinkMs, slow: slowMs, data, profile } = flags
+    if (flags.url && players === undefined)
+      throw new UsageError('--url needs --players, or the test would overload the cluster')
+
     const { environment } = readEnvironment()
     const queueFile = getOrDefault(environment, 'MATCH_QUEUES', 'queues.json')
     const { queue, listMoves } = loadGame(queueFile, flags.queue)
@@ -49,10 +52,8 @@ export function loadtest(argv: readonly string[]): Promise<number> {
       runLoad({ ...target, queue, listMoves, ticket, thinkMs, players, seconds, slowMs }),
     )
     process.stdout.write(`${flags.json ? JSON.stringify(report, undefined, 2) : formatReport(report)}\n`)
-
-    const { acknowledged, checked, lost } = report.moves
-    if (acknowledged === 0) throw new CommandError('no move was accepted; check "moves", or raise --seconds')
-    return lost > 0 || checked < acknowledged ? EXIT_FAILED : EXIT_OK
+    for (const failure of report.failures) printNotice(failure)
+    return report.failures.length > 0 ? EXIT_FAILED : EXIT_OK
   })
 }
 

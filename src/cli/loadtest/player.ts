@@ -13,7 +13,7 @@ const ORDINARY_REJECTIONS = ['illegal_move', 'match_ended', 'forbidden', 'rules_
 const decodeToken = createDecoder()
 
 export interface Game extends Target {
-  readonly queue: { readonly name: string; readonly teams: number; readonly teamSize: number }
+  readonly queue: Readonly<{ name: string; teams: number; teamSize: number; minPlayers: number }>
   readonly ticket: { readonly pool: string; readonly data: unknown; readonly profile: unknown }
   readonly listMoves: MoveLister
   readonly thinkMs: number
@@ -24,6 +24,7 @@ export interface Game extends Target {
 export class Player {
   moveDueAtMs = Infinity
   offlineSinceMs = Infinity
+  hasPlayed = false
   readonly #game: Game
   readonly #servers: RecordingServers
   readonly #session: GameSession
@@ -72,8 +73,9 @@ export class Player {
     this.#playing = this.#play()
   }
 
-  get lostMoves(): number {
-    return this.#servers.lostIds.size
+  get checks() {
+    const { checkedIds, lostIds, movesByMatch } = this.#servers
+    return { checked: checkedIds.size, lost: lostIds.size, isComplete: movesByMatch.size === 0 }
   }
 
   get isPlaying(): boolean {
@@ -92,8 +94,8 @@ export class Player {
   async checkAndLeave(): Promise<void> {
     await this.#playing
     for (const matchId of this.#servers.movesByMatch.keys()) {
-      const count = await this.#servers.checkMoves(matchId, this.#session.userId).catch(throwIfUnavailable)
-      this.#game.statistics.moves.checked += count ?? 0
+      if (await this.#servers.checkMoves(matchId, this.#session.userId).catch(throwIfUnavailable))
+        this.#servers.movesByMatch.delete(matchId)
     }
     await this.#match?.leave().catch(throwIfUnavailable)
     await this.#session.exit().catch(throwIfUnavailable)
@@ -116,7 +118,10 @@ export class Player {
     const queuedAtMs = performance.now()
     const match = await this.#session.play(queue.name, { ...ticket, signal: this.#stop.signal })
     this.#match = match
-    match.on('started', () => statistics.timeToMatch.recordSince(queuedAtMs))
+    match.on('started', () => {
+      this.hasPlayed = true
+      statistics.timeToMatch.recordSince(queuedAtMs)
+    })
     match.on('change', () => this.#wake())
     match.on('ended', () => {
       match.close()

@@ -7,8 +7,9 @@ const LISTED_MOVES = 5
 
 /** Records one player's moves. They all pass through `request`, even those that travel on the socket. */
 export class RecordingServers extends Servers {
-  /** Each match's move IDs, in order, and whether a server has acknowledged them. */
+  /** Each match's move IDs, in order, and whether a server has acknowledged them. The final check removes a match. */
   readonly movesByMatch = new Map<string, Map<string, boolean>>()
+  readonly checkedIds = new Set<string>()
   readonly lostIds = new Set<string>()
 
   override async request<T>(method: string, path: string, options: RequestOptions = {}): Promise<T> {
@@ -25,21 +26,23 @@ export class RecordingServers extends Servers {
     return response
   }
 
-  /** Compares the match's list of moves with the acknowledged ones, and returns how many it has checked. */
-  async checkMoves(matchId: string, userId: string): Promise<number> {
+  /** Compares the match's list of moves with the acknowledged ones, and returns false if the match withholds it. */
+  async checkMoves(matchId: string, userId: string): Promise<boolean> {
     const moves = new Map(this.movesByMatch.get(matchId))
     const path = `/game/matches/${matchId}?user_id=${encodeURIComponent(userId)}`
     const match = await this.request<MatchSnapshot>('GET', path).catch((error: GamemeshError) => {
       if (error.code !== 'match_not_found') throw error
     })
     const sent = [...moves.keys()]
-    const count = sent.filter((id) => moves.get(id)).length
     // A player gets no list if their view fails, or if the rules removed them. A removal is saved after their moves.
-    if (match?.started_at && match.state_version === undefined) return match.removed ? count : 0
+    if (match?.started_at && match.state_version === undefined) return match.removed === true
 
     const listed = match?.applied_update_ids ?? []
     const recent = listed.length < LISTED_MOVES ? sent : sent.slice(sent.indexOf(listed[0] ?? ''))
-    for (const id of recent) if (moves.get(id) && !listed.includes(id)) this.lostIds.add(id)
-    return count
+    for (const id of recent.filter((sentId) => moves.get(sentId))) {
+      this.checkedIds.add(id)
+      if (!listed.includes(id)) this.lostIds.add(id)
+    }
+    return true
   }
 }

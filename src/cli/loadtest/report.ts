@@ -32,6 +32,7 @@ class Durations {
 
 export class Statistics {
   readonly moves = { acknowledged: 0, checked: 0, lost: 0 }
+  readonly failures = new Set<string>()
   readonly timeToMatch = new Durations()
   latency = new Durations()
   sendDelay = new Durations()
@@ -57,6 +58,7 @@ export class Statistics {
     const { code = 'exception' } = Object(error)
     const entry = (this.#errors[code] ??= { count: 0, example: describeError(error) })
     entry.count += 1
+    if (code === 'rules_failed') this.failures.add('the rules failed')
     if (this.timeToMatch.count === 0 || error instanceof RulesBugError) this.#onSetupError(error)
   }
 
@@ -96,6 +98,7 @@ export class Statistics {
       longest_interruption_ms: this.#longestWaitMs,
       errors: this.#errors,
       moves: this.moves,
+      failures: [...this.failures],
     }
   }
 }
@@ -110,8 +113,8 @@ export function findBottleneck(step: Measurement, slowMs: number): string | unde
 }
 
 export function describeError(error: unknown): string {
-  const hint = ` Set PLAYER_KEY to the servers' key, or pass --tokens.`
-  return errorMessage(error) + (Object(error).code === 'unauthorized' ? hint : '')
+  if (Object(error).code !== 'unauthorized') return errorMessage(error)
+  return `${errorMessage(error).replace(/\.$/, '')}. Set PLAYER_KEY to the servers' key, or pass --tokens.`
 }
 
 export function formatReport({ steps, capacity, bottleneck, errors, moves, ...times }: Report): string {

@@ -81,8 +81,25 @@ export async function runLoad(plan: Plan): Promise<Report> {
   clearInterval(timer)
   progress.end()
   if (signal.reason instanceof CommandError) throw signal.reason
-  statistics.moves.lost = players.reduce((sum, player) => sum + player.lostMoves, 0)
+  recordOutcome(plan, players, statistics)
   return statistics.toReport(steps, plan.players === undefined, joinFailure)
+}
+
+function recordOutcome(plan: Plan, players: readonly Player[], { moves, failures }: Statistics): void {
+  for (const { checks } of players) {
+    moves.checked += checks.checked
+    moves.lost += checks.lost
+    if (!checks.isComplete) failures.add('some players could not check their moves')
+  }
+  if (moves.lost > 0) failures.add('acknowledged moves were lost')
+  if (moves.acknowledged === 0) failures.add('no move was accepted; check "moves", or raise --seconds')
+  if (plan.hasLoggedRulesFailure?.()) failures.add('the rules failed')
+
+  const requested = plan.players ?? 0
+  const joined = players.filter(({ hasPlayed }) => hasPlayed).length
+  // Players may be left over if they are too few for another match.
+  if (players.length < requested || requested - joined >= plan.queue.minPlayers)
+    failures.add(`only ${joined} of ${requested} players joined a match`)
 }
 
 /** Returns the first failure's message. The other items are skipped, because each would retry for 30 seconds. */

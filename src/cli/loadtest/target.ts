@@ -9,7 +9,7 @@ import { importFunction } from '../playtest/playtest.ts'
 import { CommandError, printNotice, printServerLine } from '../terminal.ts'
 import { REGISTER_ARGS } from '../up/child-process.ts'
 import { localServers } from '../up/local-servers.ts'
-import { readableLine } from '../up/server-output.ts'
+import { logRecord, readableLine } from '../up/server-output.ts'
 import { launchServer, SupervisedServer } from '../up/server-process.ts'
 
 const PROGRAM = 'server.ts'
@@ -17,7 +17,9 @@ const PROGRAM = 'server.ts'
 export interface Target {
   readonly url: string
   /** Undefined if the players have no tokens. */
-  readonly getToken: ((name: string) => string | Promise<string>) | undefined
+  readonly getToken?: ((name: string) => string | Promise<string>) | undefined
+  /** Exists only for the project's own server. No player sees the error if a timer or a departure fails. */
+  readonly hasLoggedRulesFailure?: () => boolean
 }
 
 /** Calls `use` with the cluster at `url`, or with the project's own server. */
@@ -29,7 +31,7 @@ export async function withTarget<T>(
   const temporaryKey = { PLAYER_KEY: crypto.randomUUID(), PLAYER_AUDIENCE: '', PLAYER_ISSUER: '' }
   const variables = url || tokens ? environment : { ...environment, ...temporaryKey }
   const getToken = tokens ? await importFunction(tokens, 'getToken') : createSigner(variables)
-  if (!url) return withServer(variables, (localUrl) => use({ url: localUrl, getToken }))
+  if (!url) return withServer(variables, (target) => use({ ...target, getToken }))
 
   // Fail immediately on a wrong URL, which the client would retry for 30 seconds.
   await fetchJson(`${url}/game/regions`, {}).catch(({ message }: Error) => {
@@ -47,7 +49,7 @@ function createSigner(environment: Environment): Target['getToken'] {
   return (name) => signPlayerToken(key, name, read('PLAYER_AUDIENCE'), read('PLAYER_ISSUER'))
 }
 
-async function withServer<T>(environment: Environment, use: (url: string) => Promise<T>): Promise<T> {
+async function withServer<T>(environment: Environment, use: (target: Target) => Promise<T>): Promise<T> {
   if (!existsSync(PROGRAM)) throw new UsageError(`this folder has no ${PROGRAM}; pass --url`)
   const probe = createServer().listen(0, '127.0.0.1')
   await once(probe, 'listening')
@@ -59,15 +61,17 @@ async function withServer<T>(environment: Environment, use: (url: string) => Pro
   const overrides = { HOST: '127.0.0.1', GAME_DIR: '', MAIN_ACCEPTS_SESSIONS: 'true' }
   const [main] = localServers({ ...environment, ...overrides }, { port, dataDir, program: PROGRAM }).servers
   const url = `http://127.0.0.1:${port}`
+  let haveRulesFailed = false
   const launch = () =>
     launchServer([...REGISTER_ARGS, PROGRAM], { ...main?.environment }, (line) => {
+      haveRulesFailed ||= logRecord(line)?.['message'] === 'the rules failed'
       const readable = readableLine(line)
       if (readable) printServerLine('server', readable.level, readable.text)
     })
   const server = new SupervisedServer({ name: PROGRAM, url, launch, printNotice, stopTimeoutMs: 15_000 })
   try {
     await server.start()
-    return await use(url)
+    return await use({ url, hasLoggedRulesFailure: () => haveRulesFailed })
   } finally {
     server.kill()
     await server.stop()

@@ -1,9 +1,13 @@
 // test/full/e2e/loadtest.test.ts has the slower cases.
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { expect, it } from '@jest/globals'
 import { InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
 import { PLAYER_KEY, ROUND_ROBIN, startLoadtest, writeGame } from '#support/loadtest.ts'
 import { freePorts } from '#support/ports.ts'
+import { ROOT } from '#support/project-files.ts'
 
 it('[LOADTEST-1] plays a game with four seats until Ctrl-C, and its players then leave', async () => {
   await using cluster = new InProcessCluster({ PLAYER_KEY })
@@ -25,11 +29,78 @@ it('[LOADTEST-1] plays a game with four seats until Ctrl-C, and its players then
   expect(status).toBe(0)
   expect(report.errors).toEqual({})
   expect(report.steps).toMatchObject([{ players: 4, players_in_matches: 4, interrupted: true }])
-  expect(report.moves).toMatchObject({ checked: report.moves.acknowledged, lost: 0 })
+  expect(report.moves.lost).toBe(0)
   expect(report.time_to_match_ms.p50).toBeGreaterThan(0)
   expect([...pools]).toEqual([expect.stringMatching(/^loadtest-/)])
   await eventually('the match has ended', () => events.includes('match.ended'))
   expect(events.filter((type) => type === 'ended')).toHaveLength(4)
+})
+
+it('[LOADTEST-3] counts as checked only the moves that the match still lists', async () => {
+  await using cluster = new InProcessCluster({ PLAYER_KEY })
+  const { url } = await cluster.addServer({ MATCH_QUEUES: writeGame(cluster.folder) })
+
+  using run = startLoadtest(cluster.folder, `--url ${url} --players 2`)
+  await run.waitForMoves(12)
+
+  expect(await run.interrupt()).toMatchObject({ status: 0, report: { moves: { checked: 10, lost: 0 } } })
+})
+
+it('[LOADTEST-5] fails if some moves crash the rules', async () => {
+  await using cluster = new InProcessCluster({ PLAYER_KEY })
+  const rules = ROUND_ROBIN.replace('if (!state)', "if (event.move === 2) throw new Error('bug')\n$&")
+  const { url } = await cluster.addServer({ MATCH_QUEUES: writeGame(cluster.folder, rules) })
+
+  using run = startLoadtest(cluster.folder, `--url ${url} --players 2`)
+  await run.waitForMoves()
+  await run.waitForError()
+
+  expect(await run.interrupt()).toMatchObject({ status: 1, report: { failures: ['the rules failed'] } })
+})
+
+it('[LOADTEST-5] fails if the rules crash on a timer, which only its own server reports', async () => {
+  await using cluster = new InProcessCluster()
+  const rules = ROUND_ROBIN.replace(
+    'if (!state)',
+    `if (event.type === 'timer') throw new Error('bug')
+    if (event.type === 'move' && state.count === 1) return { state: { ...state, count: 2 }, timerAtMs: Date.now() }
+    $&`,
+  )
+  writeGame(cluster.folder, rules)
+  const entry = JSON.stringify(pathToFileURL(join(ROOT, 'src/index.ts')))
+  const defaults = "{ STORAGE: 'embedded', MATCH_QUEUES: 'queues.json' }"
+  writeFileSync(
+    join(cluster.folder, 'server.ts'),
+    `import { serve } from ${entry}\nawait serve({ defaults: ${defaults} })`,
+  )
+
+  using run = startLoadtest(cluster.folder, '--players 2')
+  await run.waitForMoves(4)
+
+  expect(await run.interrupt()).toMatchObject({ status: 1, report: { failures: ['the rules failed'] } })
+})
+
+it.each([
+  ['a session', 'beforeStart'],
+  ['a match', 'beforeTicket'],
+])('[LOADTEST-5] fails if half of the players cannot get %s', async (_, hook) => {
+  await using cluster = new InProcessCluster({ PLAYER_KEY })
+  const firstMove = Promise.withResolvers<void>()
+  async function admitTwo({ userId }: { userId: string }) {
+    if (/-[12]$/.test(userId)) return
+    // An error before the first match would count as a mistake in the setup.
+    if (hook === 'beforeTicket') await firstMove.promise
+    throw Object.assign(new Error('The game is full.'), { status: 403, expose: true })
+  }
+  const { url } = await cluster.addServer({ MATCH_QUEUES: writeGame(cluster.folder) }, { [hook]: admitTwo })
+
+  using run = startLoadtest(cluster.folder, `--url ${url} --players 4`)
+  await run.waitForMoves()
+  firstMove.resolve()
+  const { status, report } = await run.interrupt()
+
+  expect(status).toBe(1)
+  expect(report.failures).toEqual(['only 2 of 4 players joined a match'])
 })
 
 it('[LOADTEST-4] explains each mistake in the setup', async () => {
@@ -42,7 +113,8 @@ it('[LOADTEST-4] explains each mistake in the setup', async () => {
     startLoadtest(folder, `--url ${target} --players 2`, { PLAYER_KEY: key }).result()
   const failure = (status: number, message: string) => ({ status, stderr: expect.stringContaining(message) })
 
-  expect(await run(url, `${PLAYER_KEY}!`)).toMatchObject(failure(1, "Set PLAYER_KEY to the servers' key"))
+  expect(await run(url, `${PLAYER_KEY}!`)).toMatchObject(failure(1, 'is invalid. Set PLAYER_KEY'))
+  expect(await startLoadtest(folder, `--url ${url}`).result()).toMatchObject(failure(2, 'needs --players'))
   expect(await run(url)).toMatchObject(failure(1, 'operator'))
   expect(await run(`http://127.0.0.1:${await freePorts(1)}`)).toMatchObject(failure(1, 'Check --url'))
 
