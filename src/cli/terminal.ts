@@ -4,6 +4,8 @@ import { styleText } from 'node:util'
 import { ENV_FILE } from '../platform/config/env.ts'
 import type { SettingProblem } from '../platform/config/settings.ts'
 
+export { printable } from '../base/printable.ts'
+
 export const EXIT_OK = 0
 export const EXIT_FAILED = 1
 /** The command line or the configuration is invalid, so retrying cannot help. */
@@ -83,16 +85,4 @@ const COLORS = { warn: 'yellow', error: 'red' } as const
 
 export function printServerLine(name: string, level: 'warn' | 'error', text: string): void {
   process.stderr.write(styleText(COLORS[level], `[${name}] ${text}`, { stream: process.stderr }) + '\n')
-}
-
-/**
- * Replaces control characters and bidirectional formatting characters with JSON escapes, so that untrusted text cannot
- * move the cursor or spoof a name.
- */
-export function printable(text: string): string {
-  // oxlint-disable-next-line no-control-regex -- matching them is the purpose
-  return text.replace(/[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g, (found) => {
-    const code = found.charCodeAt(0).toString(16).padStart(4, '0')
-    return `\\u${code}`
-  })
 }

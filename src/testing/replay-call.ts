@@ -7,6 +7,7 @@ import type { RulesContext, RulesEvent } from '../backend/matches/rules/rules.ts
 import { errorMessage } from '../base/errors.ts'
 import { parseWithEscapedKeys } from '../base/exact-json.ts'
 import { type LogFields, silentLogger } from '../base/logger-port.ts'
+import { printable } from '../base/printable.ts'
 import { loadTestRules } from './load-rules.ts'
 import { QUEUE, throwFailure, toMember } from './test-match.ts'
 import { TestRunner } from './test-runner.ts'
@@ -33,8 +34,9 @@ export async function replayCall(
   rules: string | URL,
   call: RecordedCall,
 ): Promise<{ state?: unknown; error?: string }> {
-  // oxlint-disable-next-line no-console -- test runners show console output next to its test
-  const info = (_message: string, fields?: LogFields) => console.log(String(fields?.['output']))
+  const info = (_message: string, fields?: LogFields) =>
+    // oxlint-disable-next-line no-console -- test runners show console output next to its test
+    console.log(String(fields?.['output']).replace(/[^\n]+/g, printable))
   const runner = new TestRunner(loadTestRules(rules), { ...silentLogger, info })
   try {
     return { state: parseWithEscapedKeys(runCall(runner, call)) }

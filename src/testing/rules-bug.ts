@@ -1,9 +1,11 @@
-/** The rules have a bug. An `{error}` that they return to a player is not a bug. */
+import { printable } from '../base/printable.ts'
+
+/** The rules have a bug. An `{error}` that they return to a player is not a bug. The message is escaped, because it can quote a move. */
 export class RulesBugError extends Error {
   override readonly name = 'RulesBugError'
 
   /** The frames are part of the message, because test runners filter and rewrite stack traces. */
   constructor(summary: string, frames = '') {
-    super([summary, ...frames.split('\n').filter(Boolean)].join('\n    '))
+    super(`${summary}\n${frames}`.split('\n').filter(Boolean).map(printable).join('\n    '))
   }
 }

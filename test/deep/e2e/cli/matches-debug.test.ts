@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { compileFunction } from 'node:vm'
-import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { afterAll, beforeAll, expect, it, jest } from '@jest/globals'
 import { toLiteral } from '#src/cli/api/failure-test.ts'
 import { type RecordedCall, replayCall, startMatch } from '#src/testing/index.ts'
 import { callApi } from '#support/call-api.ts'
@@ -170,6 +170,23 @@ it('[FAIL-7] a move cannot inject code or terminal escapes', async () => {
 
   expect(call.event).toEqual({ type: 'move', userId: "');boom('", move })
   expect((code + (await run('show', id)).stdout).replaceAll('\n', '')).not.toMatch(/\p{C}/u)
+})
+
+it('[FAIL-7] a test prints no terminal escapes if the rules quote a move', async () => {
+  const rules = join(cluster.folder, 'quoting.mjs')
+  writeFileSync(
+    rules,
+    'export const view = () => 0, reduce = (_, { move }) => { console.log(move); throw new Error(move) }',
+  )
+  const event = { type: 'move', userId: 'ann', move: '\u001b[2J\n    at \u009b (rules.mjs:1)' } as const
+  using log = jest.spyOn(console, 'log').mockImplementation(() => {})
+
+  const error = await replayCall(rules, { event, state: 0 }).catch(String)
+
+  for (const output of [error, log.mock.calls.join()]) {
+    expect(output).toContain(String.raw`\u001b[2J`)
+    expect(output).not.toMatch(/(?!\n)\p{C}/u)
+  }
 })
 
 it.each([
