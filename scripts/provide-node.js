@@ -6,6 +6,6 @@ const project = process.cwd()
 
 if (isNodeTooOld({ toRun: true }) || existsSync(pinnedNode(project))) {
   downloadPinnedNode(project)
-  // Adds the native packages that npm has skipped on the old Node.
-  runNpm('install --no-save --ignore-scripts', { cwd: project })
+  // Adds the native packages that npm has skipped on the old Node. npm crashes in a folder that pnpm has installed.
+  if (!existsSync('node_modules/.pnpm')) runNpm('install --no-save --ignore-scripts', { cwd: project })
 }

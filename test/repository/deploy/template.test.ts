@@ -21,6 +21,12 @@ function listPaths({ stack }: Pick<Router, 'stack'>): string[] {
   )
 }
 
+it('[GAME-620] pnpm skips the same install scripts as npm, instead of failing on them', () => {
+  const { allowScripts } = JSON.parse(readProjectFile('template/package.json'))
+
+  expect(parse(readProjectFile('template/pnpm-workspace.yaml')).allowBuilds).toEqual(allowScripts)
+})
+
 describe("a generated project's deployment", () => {
   it('conforms to the Compose Specification', () => {
     const ajv = new Ajv2020({ strict: false, validateFormats: false })

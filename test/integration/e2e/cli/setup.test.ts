@@ -132,6 +132,17 @@ describe('the pinned Node', () => {
       expect(realpathSync(join(root, 'node_modules/.bin/node'))).toBe(realpathSync(process.execPath))
     })
 
+  itWithShell(
+    '[CLI-1020] is downloaded for a project that pnpm has installed, which npm must not change',
+    () => {
+      put('node_modules/.pnpm/lock.yaml')
+
+      expect(runOn('20.20.2', 'provide-node.js')).toMatchObject({ status: 0 })
+      expect(hasPinnedNode()).toBe(true)
+      expect(existsSync(join(root, 'installed-with'))).toBe(false)
+    },
+  )
+
   itWithShell('[CLI-1020] fails the setup if it cannot be downloaded', () => {
     const stderr = expect.stringContaining('setup failed')
 
