@@ -1,8 +1,13 @@
 // The public API of `gamemesh/vite`. See docs/build/dev-server.md. This folder imports only types from Vite.
+import { spawnSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
 import type { ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
 import { styleText } from 'node:util'
-import type { Plugin, ViteDevServer } from 'vite'
+import type { Plugin, ResolvedConfig, ViteDevServer } from 'vite'
+import { writeEnvFile } from '../cli/new/write-project.ts'
+import { ENV_FILE } from '../platform/config/env.ts'
 import { isLoopback } from '../platform/config/parsers.ts'
 import { denyExportFiles, denyExportModules } from './deny-exports.ts'
 import { DevServer } from './dev-server.ts'
@@ -54,6 +59,8 @@ export function gamemesh(): Plugin {
       },
     }),
 
+    configResolved: createMissingEnvFile,
+
     configureServer(vite) {
       const { httpServer, middlewares, config } = vite
       folders = [config.root, config.publicDir].filter(Boolean)
@@ -78,6 +85,18 @@ export function gamemesh(): Plugin {
 
     closeBundle: () => server?.close(),
   }
+}
+
+/** Git ignores `.env`, so a teammate's clone has none. */
+function createMissingEnvFile({ root, logger }: ResolvedConfig): void {
+  const path = join(root, ENV_FILE)
+  if (existsSync(path) || !existsSync(`${path}.example`)) return
+  if (!readFileSync(`${path}.example`, 'utf8').includes('PLAYER_KEY')) return
+  // Status 1 means that this is a repository, and that Git could commit the key.
+  if (spawnSync('git', ['check-ignore', ENV_FILE], { cwd: root }).status === 1) return
+
+  writeEnvFile(path)
+  logger.info(`[gamemesh] created ${ENV_FILE} from ${ENV_FILE}.example`)
 }
 
 async function sendSeatsPage(server: DevServer, query: URLSearchParams, res: ServerResponse): Promise<void> {

@@ -44,9 +44,11 @@ function writeManifest(path: string, name: string, isPublished: boolean): void {
   writeFileSync(path, `${JSON.stringify(manifest, null, 2)}\n`)
 }
 
-function writeEnvFile(path: string): void {
+/** Copies `.env.example`, and adds a random key unless it names a JWKS URL. A committed secret is never used. */
+export function writeEnvFile(path: string): void {
   const example = readFileSync(`${path}.example`, 'utf8')
-  writeFileSync(path, `${example}PLAYER_KEY=${randomBytes(32).toString('hex')}\n`, { mode: 0o600 })
+  const key = /^PLAYER_KEY=.?http/m.test(example) ? '' : `PLAYER_KEY=${randomBytes(32).toString('hex')}\n`
+  writeFileSync(path, `${example.trimEnd()}\n${key}`, { mode: 0o600 })
 }
 
 function removeVendorStep(dockerfile: string): void {
