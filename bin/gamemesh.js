@@ -16,6 +16,9 @@ if (status !== 0) {
   await import(pathToFileURL(entryPoint).href)
 } else if (existsSync(pinnedNode(root))) {
   await execNode(pinnedNode(root), [entryPoint, ...process.argv.slice(2)])
+} else if (process.argv[2] === 'new') {
+  // `npx gamemesh new` has no pinned Node, so that command uses only the APIs of Node 20. The project downloads its own.
+  await import(pathToFileURL(entryPoint).href)
 } else {
   process.stderr.write(`gamemesh: Node ${SUPPORTED_VERSIONS} is required, but this is ${process.version}\n`)
   process.exitCode = 1

@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util'
 import { npmPack } from '../src/cli/new/npm-pack.ts'
 import { shellQuote } from '../src/cli/terminal.ts'
 import { installTool } from './install-tool.ts'
+import { channel } from './release/version.ts'
 
 interface Manifest {
   readonly name: string
@@ -33,13 +34,14 @@ const DEV_ONLY_FIELDS = ['private', 'scripts', 'devDependencies', 'allowScripts'
 /** Declares `Symbol.asyncDispose` for programs that compile to an older target. */
 const LIB_REFERENCE = '/// <reference lib="esnext.disposable" />\n'
 const PARENT_LINK = /\[([^[\]]+)\]\((\.\.\/[^)#]+)[^)]*\)/g
-const TARBALL_INSTRUCTIONS = /^The package is not on npm\..*?\.tgz$/ms
 
 /** The `gamemesh` package uses the root manifest, minus the fields that are only for development. */
 function serverManifest(): Manifest {
   const manifest = structuredClone(rootManifest)
   for (const entry of Object.keys(manifest.exports)) delete manifest.exports[entry]['gamemesh-source']
   for (const key of DEV_ONLY_FIELDS) delete manifest[key]
+  // npm skips a prerelease whose `engines` exclude its Node, so `npx gamemesh new` could find no version on Node 20.
+  if (flags.release && channel(manifest.version) === 'next') delete manifest.engines
   return manifest
 }
 
@@ -54,11 +56,6 @@ function repository() {
   return flags.release && path ? { type: 'git', url: `git+${server}/${path}.git` } : undefined
 }
 
-function readme(name: string, manifest: Manifest): string {
-  const text = readFileSync(join(ROOT, 'packages', name, 'README.md'), 'utf8')
-  return flags.release ? text.replace(TARBALL_INSTRUCTIONS, `\`\`\`sh\nnpm install ${manifest.name}`) : text
-}
-
 /** Builds a package, and returns its folder. */
 function build(name: string, manifest: Manifest, files: readonly string[] = []): string {
   const folder = join(stagingFolder, name)
@@ -66,7 +63,7 @@ function build(name: string, manifest: Manifest, files: readonly string[] = []):
   const manifestJson = JSON.stringify({ ...manifest, repository: repository() }, null, 2)
   writeFileSync(join(folder, 'package.json'), `${manifestJson}\n`)
   for (const file of ['LICENSE', ...files]) cpSync(join(ROOT, file), join(folder, file), { recursive: true })
-  writeFileSync(join(folder, 'README.md'), readme(name, manifest))
+  cpSync(join(ROOT, 'packages', name, 'README.md'), join(folder, 'README.md'))
   const compile = [COMPILER, '-p', join(ROOT, 'packages', name), '--outDir', join(folder, DIST)]
   execFileSync(process.execPath, compile, { encoding: 'utf8' })
   for (const { types } of Object.values(manifest.exports)) {

@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util'
 import { errorMessage } from '../../src/base/errors.ts'
 import { checkFixtures } from './fixtures.ts'
 import { releaseImage } from './image.ts'
+import { checkInstructions, syncInstructions } from './instructions.ts'
 import { releasePackages } from './packages.ts'
 import { checkTag, readVersion, syncVersion } from './version.ts'
 
@@ -16,12 +17,19 @@ function main(): void {
     allowPositionals: true,
   })
   const [step, argument] = positionals
-  if (step === 'sync') return syncVersion(ROOT)
+  if (step === 'sync') {
+    syncVersion(ROOT)
+    syncInstructions(ROOT)
+    return
+  }
 
   const release = { root: ROOT, version: readVersion(ROOT), isDryRun: !values.publish }
 
   if (step === 'check') {
-    if (argument) checkTag(release, argument)
+    if (argument) {
+      checkTag(release, argument)
+      checkInstructions(ROOT)
+    }
     checkFixtures(release)
     console.log(`All packages have version ${release.version}.`)
   } else if (step === 'packages' && argument) releasePackages(release, argument)

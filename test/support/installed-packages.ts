@@ -69,7 +69,7 @@ export async function runReadmeExamples(major: string): Promise<void> {
   expect(await runExample('@gamemesh/mesh')).toBe('two has joined\nfeature_x = true\n')
 
   const commands = example('gamemesh', 'sh')
-  expect(commands).toMatch(/^\.\/node_modules\/\.bin\/gamemesh start$/m)
+  expect(commands).toMatch(/^(npx |\.\/node_modules\/\.bin\/)gamemesh start$/m)
   const request = withLocalPorts(/^curl .*/m.exec(commands)?.[0] ?? '')
   const server = spawn('./node_modules/.bin/gamemesh', ['start', '--port', String(port)], {
     cwd: project('gamemesh'),

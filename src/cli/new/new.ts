@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { listenForStopSignal } from '../../platform/stop-request.ts'
 import { type Command, runCommand } from '../flags.ts'
+import { onStopSignals } from '../signals.ts'
 import { CommandError, EXIT_OK, EXIT_USAGE, printNotice, shellQuote } from '../terminal.ts'
 import { writeProject } from './write-project.ts'
 
@@ -38,8 +38,9 @@ function isEmptyFolder(path: string): boolean {
 function createProject(folder: string): void {
   const firstCreated = mkdirSync(folder, { recursive: true })
   const staging = mkdtempSync(join(folder, '.gamemesh-'))
+  const ignore = () => {}
   // With a listener, Ctrl-C kills only the child process that builds the packages, so the cleanup runs.
-  const stop = listenForStopSignal()
+  const removeListeners = onStopSignals(ignore, ignore)
 
   try {
     writeProject(staging, basename(folder))
@@ -50,6 +51,6 @@ function createProject(folder: string): void {
     printNotice('the game was not created')
     throw error
   } finally {
-    stop.release()
+    removeListeners()
   }
 }

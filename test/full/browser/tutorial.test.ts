@@ -46,7 +46,9 @@ it('[DOC-20] the commands and code in docs/start/tutorial.md create a game, chan
   const edit = (file: string) => applyDiff(join(game, file), nextBlock(file))
 
   // Create the game
-  await shell(nextBlock('Terminal 1'), clone)
+  // A released tutorial names the package on npm, but this commit is the subject.
+  const create = nextBlock('Terminal 1').replace('npx gamemesh', 'cd .. && gamemesh/bin/gamemesh.js')
+  await shell(create, clone)
   requireTwoPlayers(game)
   const dev = cleanup.use(await startServing(`${nextBlock('Terminal 1')} -- --port ${devPort}`, game, devUrl))
   const seats = await newPage()

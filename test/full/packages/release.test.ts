@@ -72,6 +72,18 @@ it('a published package names its repository, and says how to install it', () =>
   expect(read('package/README.md')).toContain('\n\n```sh\nnpm install gamemesh\n```')
 })
 
+it('[PACK-842] the published tutorial needs no clone', () => {
+  expect(read('package/docs/start/tutorial.md')).not.toContain('clone')
+})
+
+it('[PACK-841] npx finds a prerelease on any Node, and "new" runs on Node 20', async () => {
+  expect(JSON.parse(read('package/package.json'))).not.toHaveProperty('engines')
+
+  await shell('npx --yes --package=node@20 -- node package/bin/gamemesh.js new on-node-20', clone)
+
+  expect(read('on-node-20/.env')).toMatch(/^PLAYER_KEY=\w{64}$/m)
+})
+
 it('[PACK-841] a published package creates a project that depends on its version', async () => {
   await shell('node package/bin/gamemesh.js new from-npm', clone)
 

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { checkFixtures, checkUnreleased, FIXTURES } from '../../../scripts/release/fixtures.ts'
+import { checkInstructions, EDITS, syncInstructions } from '../../../scripts/release/instructions.ts'
 import {
   channel,
   checkTag,
@@ -62,6 +63,17 @@ it('requires dated release notes, except for a prerelease', () => {
   expect(check('1.1.0', 'v1.1.0')).toThrow('CHANGELOG.md')
   expect(check('1.0.0', 'v1.0.0')).not.toThrow()
   expect(check('1.1.0-rc.1', 'v1.1.0-rc.1')).not.toThrow()
+})
+
+it('[PACK-842] a release requires instructions that install from npm, and one command writes them', () => {
+  for (const page of Object.keys(EDITS)) cpSync(join(ROOT, page), join(root, page))
+  syncInstructions(root)
+  expect(() => checkInstructions(root)).not.toThrow()
+
+  const tutorial = join(root, 'docs/start/tutorial.md')
+  expect(readFileSync(tutorial, 'utf8')).toContain('\nnpx gamemesh new my-game\n')
+  writeFileSync(tutorial, 'You need a clone.')
+  expect(() => checkInstructions(root)).toThrow('tutorial.md still says "clone"')
 })
 
 it('[PACK-840] a prerelease does not become latest', () => {

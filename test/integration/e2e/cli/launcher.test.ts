@@ -160,6 +160,12 @@ describe('bin/gamemesh.js', () => {
     expect(await launch({ node: '24.8.0' })).toEqual({ status: 1, output })
   })
 
+  it('[PACK-841] an installed package runs "new" on Node 20', async () => {
+    rmSync(join(root, 'package-lock.json'))
+    put('dist/cli/main.js', 'console.log("dist")')
+    expect(await launch({ args: ['new', 'game'], node: '20.20.2' })).toEqual({ status: 0, output: 'dist\n' })
+  })
+
   // Node 20 has no `process.execve`.
   for (const node of ['20.20.2', '22.20.0']) {
     itWithShell(`[CLI-10] switches to the pinned Node (Node ${node})`, async () => {

@@ -1,0 +1,63 @@
+// Until the first release, the documentation installs Gamemesh from a clone. Delete the edits after that release.
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+type Edit = readonly [before: RegExp | string, after: string]
+
+const NEW_GAME: Edit = [
+  './bin/gamemesh.js new ../my-game\ncd ../my-game',
+  'npx gamemesh new my-game\ncd my-game',
+]
+const ROADMAP: Edit = [/^- \[ \](?=.* npm$)/m, '- [x]']
+const installPackage = (name: string): Edit => [
+  /^The package is not on npm\..*?\.tgz$/ms,
+  `\`\`\`sh\nnpm install ${name}`,
+]
+
+export const EDITS: Readonly<Record<string, readonly Edit[]>> = {
+  'README.md': [NEW_GAME, ROADMAP],
+  'README.ru.md': [NEW_GAME, ROADMAP],
+  'docs/start/tutorial.md': [
+    [/a \[clone of this repository\]\(.*?\), Node 20 or later,/, 'Node 20 or later'],
+    ['In the root of the clone, run:\n\n', ''],
+    NEW_GAME,
+    ['The project has its own copy of Gamemesh, so it does not depend on the clone. ', ''],
+  ],
+  'docs/start/quick-start.md': [
+    ['You need Git, and Node 20 or later.', 'You need Node 22.23+, 24.14+ or 26+.'],
+    [/^Copy the repository's URL.*/m, 'In an empty folder, run:'],
+    [/^git clone .*\nnpm start$/m, 'npx gamemesh start'],
+    [/^The first run installs the dependencies\..* It then starts/m, 'It starts'],
+    ['`npm start -- --port', '`npx gamemesh start --port'],
+    [/\.\/bin\/gamemesh\.js/g, 'npx gamemesh'],
+  ],
+  'docs/build/hooks.md': [
+    [/The package is not on npm, .*?\.tgz`/, 'In another project, run `npm install gamemesh`'],
+  ],
+  'docs/clients/javascript.md': [
+    [/It is not on npm, .*?\.tgz`/, 'In another project, run `npm install @gamemesh/client`'],
+  ],
+  'packages/client/README.md': [installPackage('@gamemesh/client')],
+  'packages/gamemesh/README.md': [installPackage('gamemesh'), [/\.\/node_modules\/\.bin\//g, 'npx ']],
+  'packages/mesh/README.md': [installPackage('@gamemesh/mesh')],
+}
+
+/** Makes the documentation install the packages from npm. It changes nothing after the first release. */
+export function syncInstructions(root: string): void {
+  for (const [page, edits] of Object.entries(EDITS)) {
+    let text = readFileSync(join(root, page), 'utf8')
+    for (const [before, after] of edits) text = text.replace(before, after)
+    writeFileSync(join(root, page), text)
+  }
+}
+
+export function checkInstructions(root: string): void {
+  for (const page of Object.keys(EDITS)) {
+    const outdated = page.startsWith('docs/start/')
+      ? /\bclone\b|\bnpm start --|bin\/gamemesh\.js|\bGit\b|repository's URL/
+      : /not on npm|gamemesh\.js new/
+    const [found] = outdated.exec(readFileSync(join(root, page), 'utf8')) ?? []
+    if (found)
+      throw new Error(`${page} still says "${found}"; run "npm run release -- sync", or edit the page`)
+  }
+}
