@@ -75,6 +75,7 @@ async function allocate(allocation: Allocation): Promise<string | undefined> {
 
 function requireEnv(name: string): string {
   const value = process.env[name]
-  if (!value) throw new Error(`Set ${name}. See examples/agones/README.md.`)
-  return value
+  if (value) return value
+  console.error(`Set ${name}. See examples/agones/README.md.`)
+  process.exit(2)
 }

@@ -7,7 +7,10 @@ import type { Allocation } from './hosted-match.ts'
 const START_TIMEOUT_MS = 10_000
 
 const secret = process.env['MATCH_WEBHOOK_SECRET']
-if (!secret) throw new Error('Set MATCH_WEBHOOK_SECRET to the secret that your Gamemesh servers use.')
+if (!secret) {
+  console.error('Set MATCH_WEBHOOK_SECRET. See examples/colyseus/README.md.')
+  process.exit(2)
+}
 const webhook = new Webhook(secret)
 const app = express()
 

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { randomBytes, randomUUID } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import supertest from 'supertest'
@@ -6,7 +7,7 @@ import { InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
 import { freePorts } from '#support/ports.ts'
 import { sendWithRetries } from '#support/waiting-player.ts'
-import { readProjectFile } from '#support/project-files.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
 import { AgonesStandIn, type GameServer } from './agones-stand-in.ts'
 import { ExamplePrograms, postSigned, type Program } from '#support/e2e/example-programs.ts'
 
@@ -126,4 +127,11 @@ it.each([
 
 it('[MATCH-102] the allocator rejects a request without a valid signature', async () => {
   expect(await requestServer(randomBytes(32).toString('base64'))).toBe(401)
+})
+
+it.each(['agones', 'colyseus'])('the %s allocator names a missing setting without a stack trace', (name) => {
+  const { status, stderr } = spawnSync(process.execPath, [`examples/${name}/main.ts`], { cwd: ROOT, env: {} })
+
+  expect(String(stderr)).toBe(`Set MATCH_WEBHOOK_SECRET. See examples/${name}/README.md.\n`)
+  expect(status).toBe(2)
 })

@@ -19,3 +19,18 @@ it("[DOC-1240] the mesh guide's custom value type keeps the lower of two nodes' 
 
   expect(stdout).toBe('71')
 })
+
+it("[DOC-1240] the mesh guide's embedded node prints only members and values", async () => {
+  const [, example = ''] = /^```ts\n(.*?)^```/ms.exec(readProjectFile('docs/gossip/mesh.md')) ?? []
+  const program = `
+    ${example.replace('@gamemesh/mesh', './src/mesh/sdk/index.ts').replace(':7103', ':0').replace("'localhost:7101'", '')}
+    const other = await createNode({ name: 'shop-2', listen: 'localhost:0' })
+    await other.join([node.address])
+    await new Promise((resolve) => node.on('round', resolve))
+    process.stdout.write('', () => process.exit())
+  `
+
+  const { stdout } = await promisify(execFile)(process.execPath, ['--eval', program], { cwd: ROOT })
+
+  expect(stdout.trim().split('\n').toSorted()).toEqual(['feature_x_enabled true', 'shop-2 joined'])
+})
