@@ -1,5 +1,7 @@
+import { spawnSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -9,7 +11,7 @@ import { createSigner } from 'fast-jwt'
 import { connect, loginAsGuest, type TokenSource } from '#src/client/index.ts'
 import { InProcessCluster, ProcessCluster } from '#support/cluster.ts'
 import { followGuide } from '#support/guide-project.ts'
-import { readProjectFile } from '#support/project-files.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
 import { startProject, untilExited } from '#support/vite-project.ts'
 
 const GUIDE = 'docs/build/sessions.md'
@@ -63,6 +65,27 @@ it.each([SUPABASE, FIREBASE])('[DOC-962] the starter accepts its own players fro
 
   await startSession(url, standIn.logIn())
   await expect(startSession(url, standIn.logIn('another'))).rejects.toMatchObject(UNAUTHORIZED)
+})
+
+it("[DOC-962] the guide's code for Supabase passes a type check", () => {
+  using project = followGuide(GUIDE)
+  const [, code] = /^```ts\n([^`]*supabase\.auth[^`]*)```/m.exec(readProjectFile(GUIDE)) ?? []
+  // These are the parts of the types in @supabase/supabase-js that the code uses.
+  const declarations = `import { connect } from '@gamemesh/client'
+    type Session = { access_token: string; user: { id: string } }
+    declare const supabase: { auth: { getSession(): Promise<{ data: { session: Session | null } }> } }`
+  writeFileSync(join(project.folder, 'login.ts'), `${declarations}\n${code}\nawait session.exit()`)
+  const compilerOptions = { paths: { '@gamemesh/client': [join(ROOT, 'src/client/index.ts')] } }
+  writeFileSync(
+    join(project.folder, 'login.json'),
+    JSON.stringify({ extends: './tsconfig.json', compilerOptions, include: ['login.ts'] }),
+  )
+
+  const args = [join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', 'login.json']
+  expect(spawnSync(process.execPath, args, { cwd: project.folder, encoding: 'utf8' })).toMatchObject({
+    status: 0,
+    stdout: '',
+  })
 })
 
 it('[DEV-960] test players work next to a login service, but only in development', async () => {
