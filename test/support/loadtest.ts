@@ -46,7 +46,12 @@ export function startLoadtest(folder: string, flags: string, environment: object
       const before = shownMoves().at(-1) ?? 0
       await eventually('the players move', () => shownMoves().some((shown) => shown >= before + count))
     },
-    waitForError: () => eventually('a player gets an error', () => /[1-9]\d* errors/.test(written().stderr)),
+    waitForError: (count = 1) =>
+      eventually('a player gets an error', () =>
+        written()
+          .stderr.matchAll(/(\d+) errors/g)
+          .some(([, shown]) => Number(shown) >= count),
+      ),
     [Symbol.dispose]: () => signal('SIGKILL'),
   }
 }

@@ -13,7 +13,7 @@ const ORDINARY_REJECTIONS = ['illegal_move', 'match_ended', 'forbidden', 'rules_
 const decodeToken = createDecoder()
 
 export interface Game extends Target {
-  readonly queue: Readonly<{ name: string; teams: number; teamSize: number; minPlayers: number }>
+  readonly queue: { readonly name: string; readonly teams: number; readonly teamSize: number }
   readonly ticket: { readonly pool: string; readonly data: unknown; readonly profile: unknown }
   readonly listMoves: MoveLister
   readonly thinkMs: number
@@ -83,7 +83,9 @@ export class Player {
   }
 
   stop(error?: unknown): void {
-    if (error && !this.#stop.signal.aborted) this.#game.statistics.recordError(error)
+    const hasFailed = error !== undefined && !this.#stop.signal.aborted
+    if (hasFailed) this.#game.statistics.recordError(error)
+    this.hasPlayed &&= !hasFailed
     this.#game.statistics.recordInterruption(this.offlineSinceMs)
     this.offlineSinceMs = Infinity
     this.#stop.abort()
@@ -93,10 +95,9 @@ export class Player {
   /** Checks the moves first, because a player who has left a match can no longer read them. */
   async checkAndLeave(): Promise<void> {
     await this.#playing
-    for (const matchId of this.#servers.movesByMatch.keys()) {
+    for (const matchId of this.#servers.movesByMatch.keys())
       if (await this.#servers.checkMoves(matchId, this.#session.userId).catch(throwIfUnavailable))
         this.#servers.movesByMatch.delete(matchId)
-    }
     await this.#match?.leave().catch(throwIfUnavailable)
     await this.#session.exit().catch(throwIfUnavailable)
   }
@@ -118,12 +119,10 @@ export class Player {
     const queuedAtMs = performance.now()
     const match = await this.#session.play(queue.name, { ...ticket, signal: this.#stop.signal })
     this.#match = match
-    match.on('started', () => {
-      this.hasPlayed = true
-      statistics.timeToMatch.recordSince(queuedAtMs)
-    })
+    match.on('started', () => statistics.timeToMatch.recordSince(queuedAtMs))
     match.on('change', () => this.#wake())
-    match.on('ended', () => {
+    match.on('ended', ({ reason }) => {
+      if (reason === 'removed') this.#servers.movesByMatch.delete(match.id)
       match.close()
       this.#match = undefined
       this.#wake()
@@ -133,6 +132,7 @@ export class Player {
   async #takeTurn(match: Match): Promise<void> {
     const { thinkMs, statistics } = this.#game
     const { state } = match
+    this.hasPlayed ||= match.status === 'running'
     let moves = this.#listMoves(match)
     if (moves.length === 0) return new Promise((resolve) => (this.#wake = resolve))
 

@@ -97,9 +97,9 @@ function recordOutcome(plan: Plan, players: readonly Player[], { moves, failures
 
   const requested = plan.players ?? 0
   const joined = players.filter(({ hasPlayed }) => hasPlayed).length
-  // Players may be left over if they are too few for another match.
-  if (players.length < requested || requested - joined >= plan.queue.minPlayers)
-    failures.add(`only ${joined} of ${requested} players joined a match`)
+  // Players may be left over if they are too few for a full match.
+  if (players.length < requested || requested - joined >= plan.queue.teams * plan.queue.teamSize)
+    failures.add(`only ${joined} of ${requested} players could play`)
 }
 
 /** Returns the first failure's message. The other items are skipped, because each would retry for 30 seconds. */

@@ -44,7 +44,7 @@ function writeManifest(path: string, name: string, isPublished: boolean): void {
   writeFileSync(path, `${JSON.stringify(manifest, null, 2)}\n`)
 }
 
-/** Copies `.env.example`, and adds a random key unless it names a JWKS URL. A committed secret is never used. */
+/** Copies `.env.example`, and adds a random key unless that file names a JWKS URL. A committed secret is never used. */
 export function writeEnvFile(path: string): void {
   const example = readFileSync(`${path}.example`, 'utf8')
   const key = /^PLAYER_KEY=.?http/m.test(example) ? '' : `PLAYER_KEY=${randomBytes(32).toString('hex')}\n`

@@ -47,7 +47,7 @@ it('[LOADTEST-3] counts as checked only the moves that the match still lists', a
 })
 
 it('[LOADTEST-5] fails if some moves crash the rules', async () => {
-  await using cluster = new InProcessCluster({ PLAYER_KEY })
+  await using cluster = new InProcessCluster({ PLAYER_KEY }, { expectsErrors: true })
   const rules = ROUND_ROBIN.replace('if (!state)', "if (event.move === 2) throw new Error('bug')\n$&")
   const { url } = await cluster.addServer({ MATCH_QUEUES: writeGame(cluster.folder, rules) })
 
@@ -100,7 +100,44 @@ it.each([
   const { status, report } = await run.interrupt()
 
   expect(status).toBe(1)
-  expect(report.failures).toEqual(['only 2 of 4 players joined a match'])
+  expect(report.failures).toEqual(['only 2 of 4 players could play'])
+})
+
+it('[LOADTEST-5] fails if its players lose their sessions', async () => {
+  await using cluster = new InProcessCluster({ PLAYER_KEY })
+  const sessionIds: string[] = []
+  const { url } = await cluster.addServer(
+    { MATCH_QUEUES: writeGame(cluster.folder) },
+    {
+      onSessionEvent: ({ type, session }) => void (type === 'started' && sessionIds.push(session.sessionId)),
+    },
+  )
+
+  using run = startLoadtest(cluster.folder, `--url ${url} --players 2`)
+  await run.waitForMoves(4)
+  for (const sessionId of sessionIds) await cluster.run(['sessions', 'end', sessionId])
+  await run.waitForError(2)
+  const { status, report } = await run.interrupt()
+
+  expect([status, report.failures]).toEqual([1, ['only 0 of 2 players could play']])
+})
+
+it('[LOADTEST-3] loses no move of a player who is removed and rejoins', async () => {
+  await using cluster = new InProcessCluster({ PLAYER_KEY })
+  // The fourth move removes its player, and the last two moves need both players.
+  const rules = `export const view = (count) => count, moves = (count) => (count < 6 ? [1] : [])
+    export function reduce(count, { type, userId }, { players }) {
+      if (type !== 'move') return { state: count ?? 0 }
+      if (players.length < 2) return { error: 'Wait for your opponent.' }
+      return { state: count + 1, remove: count === 3 ? [userId] : [] }
+    }`
+  const MATCH_QUEUES = writeGame(cluster.folder, rules, { backfill: true, rejoin: true })
+  const { url } = await cluster.addServer({ MATCH_QUEUES })
+
+  using run = startLoadtest(cluster.folder, `--url ${url} --players 2`)
+  await run.waitForMoves(6)
+
+  expect(await run.interrupt()).toMatchObject({ status: 0, report: { moves: { lost: 0 } } })
 })
 
 it('[LOADTEST-4] explains each mistake in the setup', async () => {
