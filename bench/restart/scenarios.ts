@@ -37,22 +37,22 @@ export const SCENARIOS = {
   },
   large: {
     title: 'A larger server is killed',
-    players: 5_000,
+    players: 4_000,
     fault: 'kill',
-    targets: { regressionSeconds: 33, connectionsPerPlayer: 2.2 },
+    targets: { regressionSeconds: 22, connectionsPerPlayer: 2.2 },
   },
   starved: {
     title: 'The server restarts on 15% of a core',
-    players: 250,
+    players: 200,
     fault: 'kill',
     cpuShare: 0.15,
-    targets: { regressionSeconds: 27, connectionsPerPlayer: 2.2 },
+    targets: { regressionSeconds: 20, connectionsPerPlayer: 2.2 },
   },
   'old-client': {
     title: 'The players have an older client',
-    players: 3_000,
+    players: 2_400,
     fault: 'kill',
-    targets: { regressionSeconds: 42 },
+    targets: { regressionSeconds: 35 },
   },
   caddy: {
     title: 'A new version is deployed behind Caddy',
