@@ -212,7 +212,7 @@ const SUBJECTS: readonly Subject[] = [
       ],
       [
         'Joins of one match, including backfill',
-        `${MAX_MEMBERS} in total, and ${MAX_JOINS_PER_PLAYER} per player. With \`rejoin\`, only a player's last two joins count.`,
+        `${MAX_MEMBERS} in total, and ${MAX_JOINS_PER_PLAYER} per player. With \`rejoin\`, only a player's last two joins count toward either limit.`,
         problem('lobby_closed'),
       ],
     ],
