@@ -47,8 +47,6 @@ interface Lease {
   readonly isClaimed: boolean
 }
 
-type Write = () => Promise<Match | undefined>
-
 interface QueueState {
   readonly queue: Queue
   readonly leases: Map<string, Lease>
@@ -194,7 +192,7 @@ export class Matchmaker {
   }
 
   /** `vacancy` has the seats that remain free if the write succeeds. */
-  #claim(state: QueueState, offers: readonly Offer[], write: Write, vacancy?: Vacancy): void {
+  #claim(state: QueueState, offers: Offer[], write: () => Promise<Match | undefined>, vacancy?: Vacancy) {
     // An offer can be withdrawn or replaced while the round is paused.
     if (offers.some((offer) => state.leases.get(offerKey(offer))?.offer !== offer)) return
     state.lastStartAtMs = this.#deps.runtime.monotonicNowMs()

@@ -14,7 +14,7 @@ const MAX_LULL_MS = 8_000
 const SLOW_MS = 1_000
 /** A reliable peer must be clearly faster, so that a store that is slow for everyone makes no server unhealthy. */
 const RELIABLE_SLOW_MS = SLOW_MS / 2
-/** A reliable peer has had no failure for this long. */
+/** A reliable peer has run without a failure for this long. A newer server may have missed the store's outage. */
 const RELIABLE_AFTER_MS = 10_000
 
 export type StoreProbes = Pick<OutageMonitor, 'isInOutage' | 'isFlapping'>
@@ -28,7 +28,7 @@ export class Measurements {
   readonly #runtime: Runtime
   readonly #idleMs: () => number
   #callStartedAtMs = Infinity
-  #slowOrFailedAtMs = -Infinity
+  #slowOrFailedAtMs: number
   #pausedAtMs = -Infinity
   #idleTicks = Infinity
   #busySinceMs = 0
@@ -39,6 +39,7 @@ export class Measurements {
   constructor(runtime: Runtime, idleMs = () => runtime.monotonicNowMs()) {
     this.#runtime = runtime
     this.#idleMs = idleMs
+    this.#slowOrFailedAtMs = runtime.monotonicNowMs()
   }
 
   /** The wall time at which the busy period began, or undefined while the event loop has idle time. */

@@ -97,7 +97,7 @@ function createCluster(nodeErrorsMs = [0]) {
 async function startPair(nodeErrorsMs?: number[]) {
   const cluster = createCluster(nodeErrorsMs)
   const [a, b] = [cluster.add(), cluster.add()]
-  await cluster.run(5_000)
+  await cluster.run(15_000)
   return { ...cluster, a, b }
 }
 
@@ -386,4 +386,14 @@ it('[HEALTH-4] a server whose virtual machine was paused decides nothing until i
   expect(a.health.mayUseStore).toBe(false)
   await run(2_000)
   expect([a.health.mayUseStore, a.errorMs()]).toEqual([true, 0])
+})
+
+it('[HEALTH-2] a server that starts right after an outage of the store makes no other server unhealthy', async () => {
+  const { add, run, a, b } = await startPair()
+  for (const { faults } of [a, b]) Object.assign(faults, { call: fail, isFlapping: true })
+  await run(9_000)
+
+  for (const { faults } of [a, b]) faults.call = async () => {}
+  add()
+  expect(await run(6_000)).toEqual([])
 })
