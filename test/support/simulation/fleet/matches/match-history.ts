@@ -266,7 +266,9 @@ export class MatchHistory {
   /** `known` is the match in a `move_applied` message, or else the last match that the socket delivered. */
   sawMoveApplied(matchId: string, id: string, known: Partial<MatchView>): void {
     this.count('move applied on the socket')
-    if (known.match_id !== matchId || !toLog(known.state).includes(id))
+    // A late copy of a move can arrive after its player has left, and such a player gets no state.
+    const hasLeft = known.state === undefined && known.left?.some((userId) => id.startsWith(`${userId}.`))
+    if (known.match_id !== matchId || !(hasLeft || toLog(known.state).includes(id)))
       this.fail("a move's response overtook its state", `${matchId}: ${id}: ${JSON.stringify(known)}`)
   }
 

@@ -34,6 +34,7 @@ const ACTION_PROBABILITIES = {
   leave: 0.02,
   burstOfMoves: 0.2,
   leaveAfterAnother: 0.3,
+  leaveToRejoin: 0.25,
   endEarly: 0.08,
   startFalseReports: 0.06,
   cancelWhileJoining: 0.25,
@@ -246,8 +247,9 @@ export class SimPlayer {
   async #playTurn(match: MatchView): Promise<void> {
     const client = this.#client
     const { match_id: matchId, epoch, state, server, left } = match
-    const { openSeats } = this.#run.world.plan.matches ?? {}
-    const leave = left.length > 0 && !openSeats ? 'leaveAfterAnother' : 'leave'
+    const { openSeats, allowsRejoin } = this.#run.world.plan.matches ?? {}
+    const usualLeave = left.length > 0 && !openSeats ? 'leaveAfterAnother' : 'leave'
+    const leave = allowsRejoin ? 'leaveToRejoin' : usualLeave
     if (client.misbehaves(ACTION_PROBABILITIES[leave])) return this.#leave(matchId)
     if (openSeats === 'rules') return this.#move(match)
     if (openSeats === 'shared_state' && !match.backfill)
