@@ -91,7 +91,7 @@ describe('the overview', () => {
   })
 
   it('[CON-44] turns red when a session is deleted directly from the store, but not after an erasure', async () => {
-    await using cluster = new InProcessCluster()
+    await using cluster = new InProcessCluster({}, { expectsErrors: true })
     const { url } = await cluster.addServer()
     const [lostId = ''] = await Promise.all(['dee', 'eve'].map((user) => startSession(url, user)))
     await using page = await open(url)

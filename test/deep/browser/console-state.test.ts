@@ -19,7 +19,7 @@ const RULES = `
   })
   export const view = ({ hands, chat }, userId) => ({ hand: hands[userId], chat })`
 
-const cluster = new InProcessCluster()
+const cluster = new InProcessCluster({}, { expectsErrors: true })
 let browser: Browser
 
 beforeAll(async () => void (browser = await openBrowser()))
@@ -143,7 +143,7 @@ it('[TASK-24, TASK-25] shows a pending task to an operator, as the CLI does, but
 
 it('[FAIL-1, FAIL-2] counts the matches in play, and leads an operator from the overview to a failed move', async () => {
   await using cleanup = new AsyncDisposableStack()
-  const own = cleanup.adopt(new InProcessCluster(), (started) => started.close())
+  const own = cleanup.adopt(new InProcessCluster({}, { expectsErrors: true }), (started) => started.close())
   const rules = join(own.folder, 'rules.mjs')
   writeFileSync(
     rules,

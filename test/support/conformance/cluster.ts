@@ -34,7 +34,9 @@ export class Cluster extends BaseCluster<Address> {
   readonly #processNames: readonly string[]
   readonly #servers = new Map<string, Address>()
   // Clients must meet the default timeout, which is shorter than that of other tests.
-  readonly #inProcess = this.cleanup.use(new InProcessCluster({ REQUEST_TIMEOUT_SECONDS: '' }))
+  readonly #inProcess = this.cleanup.use(
+    new InProcessCluster({ REQUEST_TIMEOUT_SECONDS: '' }, { expectsErrors: true }),
+  )
   readonly #processes = this.cleanup.use(new ProcessCluster())
 
   constructor(settings: Settings, processes: readonly string[]) {

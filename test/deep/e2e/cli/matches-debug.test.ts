@@ -28,7 +28,7 @@ export const spectate = (state) => fail(state.count)`
 const FIXED = `export const view = () => null, spectate = view
 export const reduce = (state, { move, userId }) => (move === 'loop' ? { error: 'No.' } : { state, turn: userId && [userId] })`
 
-const cluster = new InProcessCluster()
+const cluster = new InProcessCluster({}, { expectsErrors: true })
 const [broken, fixed] = [join(cluster.folder, 'rules.mjs'), join(cluster.folder, 'fixed.mjs')]
 let main: Address
 let eu: Address

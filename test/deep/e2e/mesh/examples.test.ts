@@ -34,8 +34,10 @@ describe('the examples', () => {
   const names = readdirSync(EXAMPLES).filter((name) => existsSync(new URL(`${name}/main.ts`, EXAMPLES)))
 
   it.each(names)('[SDK-21] %s runs in a fresh clone with the command in its README', (name) => {
-    for (const readme of ['README.md', `${name}/README.md`])
-      expect(readFileSync(new URL(readme, EXAMPLES), 'utf8')).toContain(`npm run example ${name}`)
+    const read = (path: string) => readFileSync(new URL(path, EXAMPLES), 'utf8')
+    expect(read(`${name}/README.md`)).toContain(`npm run example ${name}`)
+    // The index links to the README of an example whose command needs settings.
+    expect(read('README.md')).toMatch(new RegExp(`npm run example ${name}|\\(${name}/README.md\\)`))
   })
 })
 
