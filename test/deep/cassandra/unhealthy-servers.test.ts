@@ -56,8 +56,11 @@ async function matchStrangers(...servers: Address[]): Promise<string> {
 }
 
 async function expectNoFutureWrites(table: string, column: string): Promise<void> {
-  const rows = await keyspace.cql(`SELECT WRITETIME(${column}) AS stamp FROM KS.${table}`)
-  expect(rows).not.toEqual([])
+  // Reminders are stored in the background.
+  const rows = await eventually(`${table} has rows`, async () => {
+    const found = await keyspace.cql(`SELECT WRITETIME(${column}) AS stamp FROM KS.${table}`)
+    return found.length > 0 && found
+  })
   expect(Math.max(...rows.map((row) => Number(row['stamp']) / 1_000))).toBeLessThan(Date.now() + HOUR_MS / 2)
 }
 
