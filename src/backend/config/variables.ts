@@ -74,7 +74,7 @@ const common = {
   }),
   MAX_WEBSOCKETS: socketLimit({
     default: 16_000,
-    desc: "Maximum number of players' WebSockets on this server. Players beyond the limit connect to another server. Each WebSocket needs a file descriptor and about 60 KB of memory. At the default, players outside a match fill one 2 GHz core, so measure before you raise it.",
+    desc: "Maximum number of players' WebSockets on this server. Players beyond the limit connect to another server. Each WebSocket needs a file descriptor and about 60 KB of memory. A server runs on one core, so measure its load before you raise the limit.",
   }),
   REQUEST_TIMEOUT_SECONDS: timeout({
     default: undefined,
