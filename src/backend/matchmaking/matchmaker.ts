@@ -147,7 +147,7 @@ export class Matchmaker {
     const fills = (await this.#run(round)) ?? []
     for (const fill of fills) {
       const { vacancy, groups, freeSeats } = fill
-      if (leases.get(offerKey(vacancy))?.isClaimed || this.#availableClaims <= 0) continue
+      if (leases.get(offerKey(vacancy))?.isClaimed !== false || this.#availableClaims <= 0) continue
       this.#claim(state, groups.flat(), () => starter.fill(fill), { ...vacancy, freeSeats })
     }
     return new Set(fills.flatMap(({ groups }) => groups.flat()))

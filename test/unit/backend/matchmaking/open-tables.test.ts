@@ -5,7 +5,10 @@ import { currentMembers, departedUserIds, MAX_MEMBERS } from '#src/backend/match
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import { toParty } from '#src/backend/matchmaking/ticket.ts'
 import { ALLOCATOR, createCluster, READY } from '#support/backend/match-cluster.ts'
+import { offer } from '#support/backend/matcher-samples.ts'
 import { directRules } from '#support/direct-rules.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { memoryMatchmaking, memoryMatchStore, testQueues } from '#support/memory-matches.ts'
 
 const TABLE = { teams: 1, teamSize: 6, minPlayers: 2, widenMs: 0, backfill: true }
 /** A player who leaves sooner gets a cooldown. */
@@ -69,6 +72,58 @@ describe.each([0, 40, 400])('if a write takes %i ms', (writeMs) => {
       expect(await countByMatch(names(15))).toEqual([6, 6, 3])
     },
   )
+})
+
+it('[TABLE-1] a player gets a seat in a match that finishes starting while a slow round is paused', async () => {
+  const { runtime, advance } = manualRuntime()
+  const store = memoryMatchStore()
+  const writes = Promise.withResolvers<void>()
+  let busyMs = 0
+  let isSlow = false
+  const server = memoryMatchmaking(
+    {
+      ...runtime,
+      monotonicNowMs: () => runtime.monotonicNowMs() + (isSlow ? (busyMs += 10) : busyMs),
+      sleep(ms, signal) {
+        const isPause = ms === 0
+        if (isPause) writes.resolve()
+        return runtime.sleep(isPause ? 1 : ms, signal)
+      },
+    },
+    {
+      queues: testQueues(TABLE),
+      store: {
+        ...store,
+        compareAndSet: (...write) => writes.promise.then(() => store.compareAndSet(...write)),
+      },
+    },
+  )
+  async function arrive(userId: string) {
+    const ticket = offer(userId)
+    await store.compareAndSet(
+      'tickets',
+      userId,
+      undefined,
+      { version: ticket.version, data: '' },
+      runtime.deadline(1_000),
+    )
+    server.receiveOffers(JSON.stringify([{ offer: ticket, isWithdrawn: false }]))
+  }
+  const matchIdOf = async (userId: string) => {
+    const row = await store.read('tickets', userId, 'local', runtime.deadline(1_000))
+    return JSON.parse(row?.data ?? '').matchId
+  }
+
+  server.start()
+  await arrive('ann')
+  await arrive('bob')
+  await advance(200)
+  isSlow = true
+  await arrive('cat')
+  await advance(1_000)
+
+  expect(await matchIdOf('ann')).toBeDefined()
+  expect(await matchIdOf('cat')).toBe(await matchIdOf('ann'))
 })
 
 it('[TABLE-1] a seat is offered as soon as a player leaves it', async () => {
