@@ -13,7 +13,7 @@ const ORDINARY_REJECTIONS = ['illegal_move', 'match_ended', 'forbidden', 'rules_
 const decodeToken = createDecoder()
 
 export interface Game extends Target {
-  readonly queue: { readonly name: string; readonly teams: number; readonly teamSize: number }
+  readonly queue: Readonly<{ name: string; teams: number; teamSize: number; minPlayers: number }>
   readonly ticket: { readonly pool: string; readonly data: unknown; readonly profile: unknown }
   readonly listMoves: MoveLister
   readonly thinkMs: number
@@ -109,6 +109,7 @@ export class Player {
         await (this.#match ? this.#takeTurn(this.#match) : this.#findMatch())
       } catch (error) {
         if (!signal.aborted) this.#game.statistics.recordError(error)
+        this.hasPlayed &&= signal.aborted || this.#match !== undefined
         await sleep((Object(error).retryAfterMs ?? 0) + retryDelayMs(0, ERROR_PAUSE_MS), signal)
       }
     }

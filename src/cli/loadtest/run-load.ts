@@ -95,10 +95,10 @@ function recordOutcome(plan: Plan, players: readonly Player[], { moves, failures
   if (moves.acknowledged === 0) failures.add('no move was accepted; check "moves", or raise --seconds')
   if (plan.hasLoggedRulesFailure?.()) failures.add('the rules failed')
 
-  const requested = plan.players ?? 0
+  const { players: requested = 0, queue } = plan
   const joined = players.filter(({ hasPlayed }) => hasPlayed).length
-  // Players may be left over if they are too few for a full match.
-  if (players.length < requested || requested - joined >= plan.queue.teams * plan.queue.teamSize)
+  const maxLeftOver = Math.max(requested % (queue.teams * queue.teamSize), queue.minPlayers - 1)
+  if (players.length < requested || requested - joined > maxLeftOver)
     failures.add(`only ${joined} of ${requested} players could play`)
 }
 

@@ -103,6 +103,42 @@ it.each([
   expect(report.failures).toEqual(['only 2 of 4 players could play'])
 })
 
+it.each([
+  [
+    'one player cannot get a seat at a table',
+    { teams: 1, team_size: 2, min_players: 1, widen_seconds: 0 },
+    1,
+  ],
+  ['no player can get a second match', {}, 2],
+])('[LOADTEST-5] fails if %s', async (_, queue, maxTickets) => {
+  await using cluster = new InProcessCluster({ PLAYER_KEY })
+  const firstMove = Promise.withResolvers<void>()
+  let tickets = 0
+  async function beforeTicket() {
+    if (++tickets <= maxTickets) return
+    await firstMove.promise
+    throw Object.assign(new Error('The game is full.'), { status: 403, expose: true })
+  }
+  // Two players end their match after four moves, and one player never does.
+  const rules = `export const view = (count) => count, moves = () => [1]
+    export function reduce(count, { type }, { players }) {
+      const state = (count ?? 0) + Number(type === 'move')
+      return { state, result: players.length === 2 && state >= 4 ? 'draw' : null }
+    }`
+  const { url } = await cluster.addServer(
+    { MATCH_QUEUES: writeGame(cluster.folder, rules, queue) },
+    { beforeTicket },
+  )
+
+  using run = startLoadtest(cluster.folder, `--url ${url} --players 2`)
+  await run.waitForMoves()
+  firstMove.resolve()
+  await eventually('the rejected players have retried', () => tickets >= maxTickets + 4)
+  const { status, report } = await run.interrupt()
+
+  expect([status, report.failures]).toEqual([1, [`only ${2 - maxTickets} of 2 players could play`]])
+})
+
 it('[LOADTEST-5] fails if its players lose their sessions', async () => {
   await using cluster = new InProcessCluster({ PLAYER_KEY })
   const sessionIds: string[] = []
