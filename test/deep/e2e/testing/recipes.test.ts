@@ -335,6 +335,20 @@ describe('an open table', () => {
     expect(viewOf(match, 'bob')).toEqual({ ...before, chips: 9 })
   })
 
+  it('[RULES-810] closes to newcomers after 50 players have bet, and continues', async () => {
+    const match = await openTable()
+    for (let round = 2; round < 52; round++) {
+      match.join(`guest-${round}`)
+      match.advance(15_000)
+      match.move(`guest-${round}`, round)
+      match.leave(`guest-${round}`)
+    }
+    match.advance(15_000)
+
+    expect(match.endReason).toBeUndefined()
+    expect(() => match.join('cat')).toThrow('backfill is off')
+  })
+
   it('[RULES-810] removes a player without chips, and rejects their return', async () => {
     const match = await openTable()
     while (match.players.length === 2 && !match.endReason) {
