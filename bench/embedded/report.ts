@@ -16,7 +16,7 @@ const LOADS = [
     name: 'through_main',
     label: 'Start through main',
     baseline: 'bare_proxy',
-    limit: { ratio: 3, label: 'Regression limit:' },
+    limit: { ratio: 2.6, label: 'Regression limit:' },
   },
 ] as const
 
