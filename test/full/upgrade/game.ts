@@ -34,6 +34,8 @@ export class Game {
   readonly #detours: string[] = []
   readonly #playing: Promise<void>
   #isFinishing = false
+  /** What the match is waiting for. */
+  #step = ''
 
   constructor(seats: readonly Seat[], test: AbortController) {
     this.#seats = seats
@@ -83,13 +85,16 @@ export class Game {
     seat.match.on('change', ({ state }) => this.#checkSecrets(seat, state))
     seat.match.on('ended', (result) => {
       this.#results.set(seat, result)
-      if (!this.#isFinishing) this.#test.abort(new Error(`A match ended early: ${JSON.stringify(result)}`))
+      if (this.#isFinishing) return
+      const details = { result, isAsync: seat.match.isAsync, moves: this.#movers.length, step: this.#step }
+      this.#test.abort(new Error(`A match ended early: ${JSON.stringify(details)}`))
     })
   }
 
   async #play(): Promise<void> {
     while (!this.#isFinishing) {
       const move = this.#movers.length
+      this.#step = 'a player to see their turn'
       const seat = await this.#until(`a player sees that move ${move} is theirs`, () =>
         this.#seats.find(
           ({ match: { state }, session }) => state?.moves.length === move && state.turn === session.userId,
@@ -98,6 +103,7 @@ export class Game {
       await sleep(THINKING_MS)
 
       const url = this.#detours.shift()
+      this.#step = `a move by a player in ${seat.session.region}, over ${url ?? 'their client'}`
       await (url ? this.#moveOverHttp(seat, url, move) : seat.match.move(move))
       this.#movers.push(seat.session.userId)
     }

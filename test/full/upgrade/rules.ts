@@ -3,6 +3,8 @@ import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/index.
 
 /** Longer than any restart takes on a busy machine, so a turn runs out only if a player is stranded. */
 const TURN_MS = 30_000
+/** A restarting server can miss a change to an asynchronous match, and then finds it with its next poll. */
+const ASYNC_POLL_MS = 30_000
 
 export interface State {
   readonly moves: readonly number[]
@@ -22,9 +24,10 @@ export function secretOf(userId: string): string {
 }
 
 export function reduce(state: State, event: RulesEvent, context: RulesContext): RulesOutcome<State> {
-  const { players, nowMs } = context
+  const { players, queue, nowMs } = context
+  const turnMs = queue === 'async' ? TURN_MS + ASYNC_POLL_MS : TURN_MS
   const userIds = players.map(({ userId }) => userId)
-  const startTurn = (next: State) => ({ state: next, turn: [next.turn], timerAtMs: nowMs + TURN_MS })
+  const startTurn = (next: State) => ({ state: next, turn: [next.turn], timerAtMs: nowMs + turnMs })
 
   if (event.type === 'start') {
     const secrets = Object.fromEntries(userIds.map((userId) => [userId, secretOf(userId)]))
