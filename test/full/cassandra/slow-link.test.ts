@@ -286,16 +286,10 @@ async function repeat<T>(intervalMs: number, signal: AbortSignal, action: () => 
   return Promise.all(results)
 }
 
-/** Returns a function that reads what the server has logged since this call. */
-function logFromNow(server: ServerProcess): () => string {
-  const start = server.log().length
-  return () => server.log().slice(start)
-}
-
 for (const { name, guestCount, intervalMs, outcome = 200, send } of FLOODS)
   it(`[LOAD-27] a distant server stays healthy and serves others while ${guestCount} guests ${name}`, async () => {
     using stack = new DisposableStack()
-    const [euLog, mainLog] = [logFromNow(eu), logFromNow(main)]
+    const logStart = eu.log().length
     const stop = stack.adopt(new AbortController(), (controller) => controller.abort())
     const watcher = await openSocket(honest, stack)
     const outcomes: unknown[] = []
@@ -306,12 +300,13 @@ for (const { name, guestCount, intervalMs, outcome = 200, send } of FLOODS)
       return socket.readyState
     })
     const readiness = repeat(500, stop.signal, async () => (await callApi(eu, 'GET /ready')).status)
-    const expectNoAlarm = () => {
-      expect(euLog().match(/.*is unhealthy.*/g)).toBeNull()
-      // On a busy machine, Cassandra itself can stall. Main sees that too, although it has no flood and no slow link.
-      if (!mainLog().includes('clocks were paused'))
-        expect(euLog().match(/.*clocks were paused.*/g)).toBeNull()
-    }
+    const expectNoAlarm = () =>
+      expect(
+        eu
+          .log()
+          .slice(logStart)
+          .match(/.*(is unhealthy|clocks were paused).*/g),
+      ).toBeNull()
 
     await sleep(FLOOD_MS)
     expectNoAlarm()
