@@ -6,10 +6,13 @@ import {
 } from '#src/backend/wiring/matchmaking.ts'
 import type { MatchStore, VersionedRow } from '#src/backend/matches/ports.ts'
 import type { Queue, Queues } from '#src/backend/matchmaking/queue.ts'
+import { OutageMonitor } from '#src/backend/regions/outages/outage-monitor.ts'
+import type { PeerMonitorDeps } from '#src/backend/regions/outages/peer-monitor.ts'
 import { MAX_LIMIT } from '#src/backend/storage/adaptive-limit.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import type { Runtime } from '#src/base/runtime-port.ts'
 import { failOnDiscard } from './discards.ts'
+import { monitorPeers } from './failure-detection.ts'
 
 export const IDLE_STORE_LIMIT = {
   current: MAX_LIMIT,
@@ -100,30 +103,52 @@ export const NO_PEERS: MatchmakingCluster['discovery'] = {
   queryReports: async () => ({ responses: new Map(), silent: [] }),
 }
 
-/** The matchmaking services of a server in the region `eu` that has no peers. Call `start()` to run the matcher. */
+type ServerDeps = MatchmakingDeps & Pick<PeerMonitorDeps, 'health'>
+
+/**
+ * The matchmaking services of a server in the region `eu` that has no peers, with the failure detection that they use.
+ * Call `start()` to run the matcher.
+ */
 export function memoryMatchmaking(
   runtime: Runtime,
-  overrides: Partial<MatchmakingDeps> = {},
+  overrides: Partial<ServerDeps> = {},
   cluster: Partial<MatchmakingCluster> = {},
 ) {
-  return composeMatchmaking(
-    {
-      ...memoryMatchPorts(),
-      region: 'eu',
-      storeLimit: IDLE_STORE_LIMIT,
-      health: { problem: undefined, measured: {}, clock: {} },
-      findRegion: async () => undefined,
-      reportDiscard: failOnDiscard,
-      runtime,
-      log: silentLogger,
-      ...overrides,
+  const deps: ServerDeps = {
+    ...memoryMatchPorts(),
+    region: 'eu',
+    storeLimit: IDLE_STORE_LIMIT,
+    health: { problem: undefined, measured: {}, clock: { isSwitching: false } },
+    findRegion: async () => undefined,
+    reportDiscard: failOnDiscard,
+    runtime,
+    log: silentLogger,
+    ...overrides,
+  }
+  const { discovery = NO_PEERS } = cluster
+  const outageMonitor = new OutageMonitor({ ...deps, blockedMs: () => 0 })
+  const { peerMonitor, readLeases } = monitorPeers({ ...deps, discovery, outageMonitor })
+  const matchmaking = composeMatchmaking(deps, {
+    servers: { list: () => [] },
+    regionHealth: { storeAvailableSinceMs: -Infinity },
+    publisher: { ticketChanged: () => {}, matchChanged: () => {}, writeDelayed: () => {} },
+    ...cluster,
+    discovery,
+    outageMonitor,
+    peerMonitor,
+  })
+
+  return {
+    ...matchmaking,
+    outageMonitor,
+    readLeases,
+    start(): void {
+      outageMonitor.start()
+      matchmaking.start()
     },
-    {
-      servers: { list: () => [] },
-      regionHealth: { storeAvailableSinceMs: -Infinity },
-      discovery: NO_PEERS,
-      publisher: { ticketChanged: () => {}, matchChanged: () => {}, writeDelayed: () => {} },
-      ...cluster,
+    async stop(): Promise<void> {
+      outageMonitor.stop()
+      await matchmaking.stop()
     },
-  )
+  }
 }

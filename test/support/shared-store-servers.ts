@@ -1,3 +1,4 @@
+import { PeerLeases } from '#src/backend/regions/health/peer-leases.ts'
 import { ServerHealth } from '#src/backend/regions/health/server-health.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { seededStream } from '#src/base/rng.ts'
@@ -20,6 +21,8 @@ import { failOnDiscard } from './discards.ts'
 import { recordingLogger } from './recording-logger.ts'
 
 export const HEARTBEAT_MS = 30_000
+
+export const NO_OUTAGES = { published: undefined, recordPeers: () => {} }
 
 export const MESH_OF_ONE: Mesh = {
   name: 'main:8080',
@@ -59,7 +62,8 @@ export class Servers {
       clock: new SimClock(scheduler, clockOffsetMs),
     })
     const servers = new KnownServers(runtime, ['main'])
-    const regionHealth = new RegionHealth(servers, runtime)
+    const peerLeases = new PeerLeases(runtime)
+    const regionHealth = new RegionHealth(servers, peerLeases, runtime)
     const address = `${name}:7946`
     const isMain = name.startsWith('main')
     const buildDescriptor = (baseUrl = `http://${name}:8080`): ServerDescriptor => ({
@@ -74,24 +78,30 @@ export class Servers {
     })
     const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc, simProcess })
     const { log, lines } = recordingLogger()
-    const discovery = new ServerDiscovery({
-      health: new ServerHealth({ registry: {}, runtime, log: silentLogger }),
+    const outageMonitor = { ...NO_OUTAGES, restartedAtMs: -Infinity }
+    const discovery: ServerDiscovery = new ServerDiscovery({
+      health: new ServerHealth({ registry: {}, peerLeases, runtime, log: silentLogger }),
       registry,
       servers,
       regionHealth,
+      peerLeases,
+      outageMonitor,
+      peerMonitor: () => peerMonitor,
       reportDiscard: failOnDiscard,
       runtime,
       log,
     })
+    /** A test sets `busySinceMs` to take away the server's idle time. */
+    const measured = { busySinceMs: undefined as number | undefined }
     const peerMonitor = new PeerMonitor({
       discovery,
+      peerLeases,
       storeLimit: { isSheddingHighPriority: false },
-      health: { measured: {}, clock: {} },
-      outageMonitor: { restartedAtMs: -Infinity },
+      health: { measured, clock: {} },
+      outageMonitor,
       runtime,
     })
     discovery.start({
-      peerMonitor: descriptor.queueDigests && peerMonitor,
       openMesh: (events) =>
         openMeshNode({
           addresses: { listen: address, advertise: address },
@@ -112,6 +122,8 @@ export class Servers {
       servers,
       regionHealth,
       discovery,
+      peerMonitor,
+      measured,
       seen,
       logLines: lines,
       registration: buildDescriptor,

@@ -71,23 +71,18 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   return {
     appDeps: composeApi(deps, features),
     async prepare() {
-      // Discovery reads the registry again, and reports a failure.
-      const content = await deps.registry.read().catch(() => undefined)
-      matchmaking.matches.outageMonitor.lastRenewal = content?.lastRenewal
-      health.clock.latestMs = content?.lastRenewal?.renewedAt ?? 0
+      await cluster.prepare()
       await matchmaking.matches.prepare()
     },
     start() {
-      cluster.discovery.start(meshParticipant(deps, events, features))
-      health.start(cluster.discovery, matchmaking.matches.outageMonitor)
+      cluster.start(meshParticipant(deps, events, features))
       cluster.scoreRouter.start(feeds.players)
       for (const service of [...jobs, ...sockets]) service.start()
     },
     async stop() {
-      health.stop()
       cluster.scoreRouter.stop()
       // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back to this server.
-      await Promise.all([cluster.discovery, ...jobs].map((service) => service.stop()))
+      await Promise.all([cluster, ...jobs].map((service) => service.stop()))
       await Promise.all(sockets.map((service) => service.stop()))
       // This comes last, so that no player waits for it before reconnecting.
       await matchmaking.matches.handOverTimers()

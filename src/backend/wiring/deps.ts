@@ -27,6 +27,8 @@ export interface ComposeDeps {
   readonly runtime: Runtime
   /** Returns the total time that the event loop has been idle. Undefined in the simulation, where code takes no time. */
   readonly idleMs?: () => number
+  /** Returns the total time for which the server's own work has blocked its event loop. Also undefined there. */
+  readonly blockedMs?: () => number
   readonly log: Logger
   readonly store: SessionStore
   /** Changes when the store is restored from a backup. */

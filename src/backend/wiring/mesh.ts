@@ -39,8 +39,6 @@ export function meshParticipant(
       ...(feeds.size + (matchmaking.followedTickets?.size ?? 0) > 0 && { hasFeeds: true }),
       ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
     }),
-    outageMonitor: matchmaking.matches.outageMonitor,
-    peerMonitor: matchmaking.followedTickets && matchmaking.matches.peerMonitor,
     onPeerChange: matchmaking.compareQueues,
     handlers: {
       onBroadcast: (json) => dispatchChanges(json, changes, reportDiscard),

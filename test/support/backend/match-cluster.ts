@@ -71,7 +71,7 @@ export function createCluster(
     lostMessages: 0,
     problem: undefined as HealthProblem | undefined,
     measured: {},
-    clock: {},
+    clock: { isSwitching: false },
     isMainAlive: true,
   }
   const member = (name: 'main' | 'regional', self: string): MeshMember => ({

@@ -49,6 +49,11 @@ const serverDescriptor = z.object({
 /** What a server publishes about itself in the registry and the mesh. */
 export type ServerDescriptor = Readonly<z.infer<typeof serverDescriptor>>
 
+/** Only matchmaking needs the mesh. Servers without queues may run behind firewalls that block it. */
+export function needsMesh({ queueDigests }: ServerDescriptor): boolean {
+  return queueDigests !== undefined
+}
+
 /** Keeps unknown fields, because a new server copies these outages into its own lease. */
 const outageList: z.ZodType<readonly Outage[]> = z
   .looseObject({ startMs: z.number(), endMs: z.number() })
@@ -69,7 +74,7 @@ const storedLease = z.object({
   isReliable: z.boolean().exactOptional(),
   /** True if another server has recently responded to it in the mesh. */
   isInMesh: z.boolean().exactOptional(),
-  /** The mesh addresses of a few running servers that it cannot reach. Only a server with queues checks this. */
+  /** The mesh addresses of a few running servers with queues that it cannot reach. */
   blockedPeers: z.string().array().exactOptional(),
   /** How far the server's system clock is ahead of the store's. */
   clockSkewMs: z.number().exactOptional(),

@@ -11,6 +11,7 @@ import {
   toRemovedRow,
   type ServerLease,
 } from '../discovery/server-registry.ts'
+import { type PeerLeases, STOPPED_AFTER_RENEWALS } from '../health/peer-leases.ts'
 
 /** How long a registry snapshot stays valid. This is long enough to tolerate a few failed reads. */
 const SNAPSHOT_TTL_MS = 15_000
@@ -19,29 +20,15 @@ const SNAPSHOT_TTL_MS = 15_000
  * expires before the mesh would declare a member dead.
  */
 const MESH_SILENCE_MS = 2_000
-/**
- * A peer's lease is stale if it stays unchanged during this many renewals of this server's own lease.
- *
- * The limit counts renewals instead of seconds. A slow store or a pause in this process also delays this server's
- * renewals, so healthy peers do not appear dead.
- */
+/** A peer's lease is stale if it stays unchanged during this many renewals of this server's own lease. */
 const STALE_AFTER_RENEWALS = 3
 /** After this long without a successful registry read, this server assumes that its site may be partitioned. */
 const STORE_SILENCE_MS = 5_000
-/**
- * A peer's failure is confirmed if its lease stays unchanged during this many renewals of this server's own lease. One
- * missed renewal is normal, because the servers' timers drift.
- */
-const CONFIRMED_AFTER_RENEWALS = 2
 
 interface Snapshot {
   readonly content: RegistryContent
   readonly localLease: ServerLease
   readonly atMs: number
-  /**
-   * For each server, how many times this server has renewed its own lease since the other server's lease last changed.
-   */
-  readonly missedRenewals: ReadonlyMap<string, number>
 }
 
 /**
@@ -52,6 +39,7 @@ interface Snapshot {
  */
 export class RegionHealth {
   readonly #servers: KnownServers
+  readonly #peerLeases: Pick<PeerLeases, 'missedRenewals'>
   readonly #runtime: Runtime
   #snapshot: Snapshot | undefined
   #lastContent: RegistryContent | undefined
@@ -61,8 +49,9 @@ export class RegionHealth {
   /** When each watched region's outage started, on this server's monotonic clock. */
   #outageStartsMs = new Map<string, number>()
 
-  constructor(servers: KnownServers, runtime: Runtime) {
+  constructor(servers: KnownServers, peerLeases: Pick<PeerLeases, 'missedRenewals'>, runtime: Runtime) {
     this.#servers = servers
+    this.#peerLeases = peerLeases
     this.#runtime = runtime
   }
 
@@ -72,12 +61,7 @@ export class RegionHealth {
     const previous = this.#freshSnapshot()
     if (this.#isStoreSilent()) this.#storeRecoveredAtMs = this.#runtime.monotonicNowMs()
     const localLease = content.servers.find(({ name }) => name === localName)
-    this.#snapshot = localLease && {
-      content,
-      localLease,
-      atMs: this.#runtime.monotonicNowMs(),
-      missedRenewals: countMissedRenewals(previous, content, localLease),
-    }
+    this.#snapshot = localLease && { content, localLease, atMs: this.#runtime.monotonicNowMs() }
     // Reset the outage timers after a gap between reads. The store may have been down, which would have kept
     // healthy regions from renewing their leases.
     if (!previous) this.#outageStartsMs.clear()
@@ -300,7 +284,7 @@ export class RegionHealth {
    * predates the store's recovery is therefore trusted only if the server has also stopped renewing its lease.
    */
   #trustMeshAfterMs(server: ServerLease): number {
-    if (this.#missedRenewals(server) >= CONFIRMED_AFTER_RENEWALS) return Number.NEGATIVE_INFINITY
+    if (this.#peerLeases.missedRenewals(server) >= STOPPED_AFTER_RENEWALS) return Number.NEGATIVE_INFINITY
     return this.storeAvailableSinceMs
   }
 
@@ -309,11 +293,7 @@ export class RegionHealth {
   }
 
   #isStale(server: ServerLease): boolean {
-    return this.#missedRenewals(server) >= STALE_AFTER_RENEWALS
-  }
-
-  #missedRenewals({ name }: ServerLease): number {
-    return this.#snapshot?.missedRenewals.get(name) ?? 0
+    return this.#peerLeases.missedRenewals(server) >= STALE_AFTER_RENEWALS
   }
 
   #freshSnapshot(): Snapshot | undefined {
@@ -329,22 +309,6 @@ export function assignee<Server extends Pick<ServerLease, 'name'>>(
 ): Server | undefined {
   const rank = ({ name }: Server) => fnv1a(`${duty} ${name}`)
   return servers.reduce((best, server) => (best && rank(best) >= rank(server) ? best : server), servers[0])
-}
-
-/** Counts each server's missed lease renewals, by lease name. */
-function countMissedRenewals(
-  previous: Snapshot | undefined,
-  { servers }: RegistryContent,
-  localLease: ServerLease,
-): Map<string, number> {
-  const missedByServer = new Map<string, number>()
-  if (!previous) return missedByServer
-  const previousRenewals = new Map(previous.content.servers.map(({ name, renewedAt }) => [name, renewedAt]))
-  const localRenewals = localLease.renewedAt === previous.localLease.renewedAt ? 0 : 1
-  for (const { name, renewedAt } of servers)
-    if (renewedAt === previousRenewals.get(name))
-      missedByServer.set(name, (previous.missedRenewals.get(name) ?? 0) + localRenewals)
-  return missedByServer
 }
 
 /**

@@ -1,6 +1,5 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { REGISTRY_INTERVAL_MS } from '../discovery/intervals.ts'
-import type { ServerLease } from '../discovery/server-registry.ts'
 import type { OutageMonitor } from '../outages/outage-monitor.ts'
 import type { HealthProblem } from './health-problems.ts'
 
@@ -19,12 +18,11 @@ const RELIABLE_AFTER_MS = 10_000
 
 export type StoreProbes = Pick<OutageMonitor, 'isInOutage' | 'isFlapping'>
 
-/** What a server observes about its event loop, the store and its peers. `server-health.ts` decides what follows from it. */
+/** What a server observes about its event loop and the store. `server-health.ts` decides what follows from it. */
 export class Measurements {
   /** The failures that the rule has not yet counted. */
   readonly failures: HealthProblem[] = []
   hasLastCallFailed = true
-  hasReliableLease = false
   readonly #runtime: Runtime
   readonly #idleMs: () => number
   #callStartedAtMs = Infinity
@@ -34,7 +32,6 @@ export class Measurements {
   #busySinceMs = 0
   #idleAtTickMs: number | undefined
   #outageTicks = 0
-  #lastRead: { readonly atMs: number; readonly renewals: ReadonlyMap<string, number> } | undefined
 
   constructor(runtime: Runtime, idleMs = () => runtime.monotonicNowMs()) {
     this.#runtime = runtime
@@ -97,17 +94,6 @@ export class Measurements {
       if (nowMs - this.#callStartedAtMs > RELIABLE_SLOW_MS) this.#slowOrFailedAtMs = nowMs
       this.#callStartedAtMs = Infinity
     }
-  }
-
-  /** Returns the leases that have changed since the last read. Returns none after a long gap, because they can be old. */
-  recordLeases(leases: readonly ServerLease[]): ServerLease[] {
-    const previous = this.#lastRead
-    const atMs = this.#runtime.wallNowMs()
-    this.#lastRead = { atMs, renewals: new Map(leases.map(({ name, renewedAt }) => [name, renewedAt])) }
-
-    const renewed = leases.filter(({ name, renewedAt }) => renewedAt !== previous?.renewals.get(name))
-    this.hasReliableLease = renewed.some(({ isReliable }) => isReliable)
-    return previous && atMs - previous.atMs > RECENT_MS ? [] : renewed
   }
 
   #recordFailure(problem: HealthProblem): void {

@@ -142,7 +142,7 @@ export class OutageMonitor {
     if (!outage) return
 
     this.#ended = addOutage(this.#ended, this.#classify(outage))
-    log.info('match clocks were paused, because this server was frozen or could not use the store', {
+    log.info('this server was frozen or could not use the store; any match clocks were paused', {
       outage_ms: outage.endMs - outage.startMs,
     })
   }

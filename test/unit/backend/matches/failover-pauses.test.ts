@@ -196,9 +196,7 @@ describe.each([
   it("[MATCH-428] is not resumed by that server's old lease", async () => {
     const { advance, regional, lease, elapsedMs } = await afterOutage()
     await advance(10_000)
-    regional.matches.peerMonitor.recordRenewals([
-      { runId: 'main', renewedAt: lease.renewedAt, isShedding: false },
-    ])
+    regional.readLeases([{ runId: 'main', renewedAt: lease.renewedAt }])
     expect(await elapsedMs()).toBe(0)
   })
 

@@ -145,7 +145,7 @@ describe('the match clock', () => {
   it('[MATCH-203] saves a local outage for the other servers, and credits at most 60 s of those', async () => {
     const { outage, advance, regional, runtime, match, events } = await startTurn()
     const readHealthyLease = () =>
-      regional.matches.outageMonitor.recordPeers([{ renewedAt: runtime.wallNowMs(), outages: [] }])
+      regional.outageMonitor.recordPeers([{ renewedAt: runtime.wallNowMs(), outages: [] }])
     const localOutage = async (durationMs: number) => {
       await outage(durationMs)
       readHealthyLease()

@@ -29,9 +29,11 @@ export async function presenceCluster(queue: Partial<Queue> = {}, readsLeases = 
   const syncRegistry = async () => {
     if (!lease.isReadable) return
     if (lease.isRenewed) lease.renewedAt = runtime.wallNowMs()
-    regional.matches.peerMonitor.recordRenewals([
-      { runId: 'main', renewedAt: lease.renewedAt, isShedding: false },
-      { runId: 'regional', renewedAt: runtime.wallNowMs(), ...load },
+    regional.readLeases([
+      { runId: 'main', renewedAt: lease.renewedAt },
+      ...(load.isShedding
+        ? [{ runId: 'third', renewedAt: runtime.wallNowMs(), isShedding: true as const }]
+        : []),
     ])
   }
   void every(runtime, new AbortController().signal, syncRegistry, () => 2_000)

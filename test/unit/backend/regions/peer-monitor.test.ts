@@ -1,7 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { PeerMonitor } from '#src/backend/regions/outages/peer-monitor.ts'
+import { monitorPeers } from '#support/failure-detection.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { IDLE_STORE_LIMIT, NO_PEERS } from '#support/memory-matches.ts'
+import { Servers } from '#support/shared-store-servers.ts'
 
 const IDLE = {
   discovery: NO_PEERS,
@@ -17,12 +18,15 @@ describe('a busy server', () => {
     const atMs = runtime.wallNowMs()
     const measured = { busySinceMs: undefined as number | undefined }
     const outageMonitor = { restartedAtMs: event === 'restart' ? atMs : -Infinity }
-    const peers = new PeerMonitor({ ...IDLE, health: { measured, clock: {} }, outageMonitor, runtime })
+    const { peerMonitor: peers, readLeases } = monitorPeers({
+      ...IDLE,
+      health: { measured, clock: {} },
+      outageMonitor,
+      runtime,
+    })
     for (let second = 0; second < 120; second += 2) {
       measured.busySinceMs = isBusyAt(second) ? (measured.busySinceMs ?? runtime.wallNowMs()) : undefined
-      peers.recordRenewals(
-        event === 'failure' ? [{ runId: 'crashed', renewedAt: atMs, isShedding: false }] : [],
-      )
+      readLeases(event === 'failure' ? [{ runId: 'crashed', renewedAt: atMs }] : [])
       await advance(2_000)
     }
     return peers.pauses.map(({ startMs, endMs }) => [(startMs - atMs) / 1_000, (endMs - atMs) / 1_000])
@@ -44,12 +48,51 @@ describe('a busy server', () => {
   })
 })
 
+describe.each([2, 4])('a busy main server in a cluster of %i', (size) => {
+  async function startCluster() {
+    const world = new Servers()
+    const [main, eu] = [world.start('main'), world.start('eu')]
+    for (const name of ['us', 'asia'].slice(0, size - 2)) world.start(name)
+    await world.play(10_000)
+    main.measured.busySinceMs = main.runtime.wallNowMs()
+    return { world, main, eu }
+  }
+
+  it.each([2_500, 4_500])(
+    '[MATCH-1600] stops no clock while a flood blocks its peer for %i ms at a time',
+    async (turnMs) => {
+      const { world, main, eu } = await startCluster()
+      let hasMissedRenewals = false
+      while (world.scheduler.nowMs < 70_000) {
+        eu.simProcess.pause()
+        await world.play(turnMs)
+        hasMissedRenewals ||= main.peerMonitor.isGone(eu.discovery.runId)
+        eu.simProcess.resume()
+        await world.play(1)
+      }
+
+      expect(hasMissedRenewals).toBe(true)
+      expect(main.peerMonitor.pauses).toEqual([])
+    },
+  )
+
+  it.each(['kill', 'pause'] as const)(
+    "[MATCH-1600] stops the clocks before a failover's own pause ends, after a %s of its peer",
+    async (fault) => {
+      const { world, main, eu } = await startCluster()
+      eu.simProcess[fault]()
+      await world.play(12_500)
+      expect(main.peerMonitor.isSurging).toBe(true)
+    },
+  )
+})
+
 it('[MATCH-427] a server in a crash loop does not let overload stop the clocks for long', async () => {
   const { runtime, advance } = manualRuntime()
-  const peers = new PeerMonitor({ ...IDLE, runtime })
+  const { peerMonitor: peers, readLeases } = monitorPeers({ ...IDLE, runtime })
   for (let seconds = 0; seconds < 300; seconds += 2) {
     const runId = `run-${Math.floor(seconds / 20)}`
-    peers.recordRenewals([{ runId, renewedAt: runtime.wallNowMs(), isShedding: true }])
+    readLeases([{ runId, renewedAt: runtime.wallNowMs(), isShedding: true }])
     await advance(2_000)
   }
   expect(peers.pauses.map(({ startMs, endMs }) => endMs - startMs)).toEqual([60_000])
@@ -58,18 +101,18 @@ it('[MATCH-427] a server in a crash loop does not let overload stop the clocks f
 it('[MATCH-427] a surge ends even if a clock jump is reversed during it', async () => {
   const { runtime, advance, setClock } = manualRuntime()
   const storeLimit = { isSheddingHighPriority: true }
-  const peers = new PeerMonitor({ ...IDLE, storeLimit, runtime })
+  const { peerMonitor: peers, readLeases } = monitorPeers({ ...IDLE, storeLimit, runtime })
   setClock(3_600_000)
-  const lastRenewal = { runId: 'crashed', renewedAt: runtime.wallNowMs(), isShedding: false }
+  const lastRenewal = { runId: 'crashed', renewedAt: runtime.wallNowMs() }
   for (let renewal = 0; renewal < 3; renewal += 1) {
-    peers.recordRenewals([lastRenewal])
+    readLeases([lastRenewal])
     await advance(2_000)
   }
   expect(peers.isSurging).toBe(true)
 
   storeLimit.isSheddingHighPriority = false
   setClock(-3_600_000)
-  peers.recordRenewals([lastRenewal])
+  readLeases([lastRenewal])
 
   expect(peers.isSurging).toBe(false)
   expect(peers.pauses).toEqual([])

@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import { PeerLeases } from '#src/backend/regions/health/peer-leases.ts'
 import { ServerHealth } from '#src/backend/regions/health/server-health.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { RegionHealth } from '#src/backend/regions/failover/region-health.ts'
@@ -6,7 +7,14 @@ import { KnownServers } from '#src/backend/regions/discovery/known-servers.ts'
 import { type RegistryRow, parseRegistryRows } from '#src/backend/regions/discovery/server-registry.ts'
 import { ServerDiscovery } from '#src/backend/regions/discovery/server-discovery.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
-import { fleet, HEARTBEAT_MS, MESH_OF_ONE, mainAndEu, Servers } from '#support/shared-store-servers.ts'
+import {
+  fleet,
+  HEARTBEAT_MS,
+  MESH_OF_ONE,
+  mainAndEu,
+  NO_OUTAGES,
+  Servers,
+} from '#support/shared-store-servers.ts'
 import { failOnDiscard } from '#support/discards.ts'
 
 describe('the assignment of background work', () => {
@@ -212,8 +220,12 @@ describe('region failure detection', () => {
     const servers = new KnownServers(runtime)
     const rows: RegistryRow[] = []
     let readMs = 3_000
+    const peerLeases = new PeerLeases(runtime)
     const discovery = new ServerDiscovery({
-      health: new ServerHealth({ registry: {}, runtime, log: silentLogger }),
+      health: new ServerHealth({ registry: {}, peerLeases, runtime, log: silentLogger }),
+      peerLeases,
+      outageMonitor: NO_OUTAGES,
+      peerMonitor: () => ({ update: () => {}, isOverloaded: false, isBlocked: () => false }),
       registry: {
         renewLease: async () => {},
         async read() {
@@ -224,7 +236,7 @@ describe('region failure detection', () => {
         put: async (row) => void rows.push(row),
       },
       servers,
-      regionHealth: new RegionHealth(servers, runtime),
+      regionHealth: new RegionHealth(servers, peerLeases, runtime),
       reportDiscard: failOnDiscard,
       runtime,
       log: silentLogger,

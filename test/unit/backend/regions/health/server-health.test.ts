@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { ServerLease } from '#src/backend/regions/discovery/server-registry.ts'
 import { setInitialTime } from '#src/backend/regions/health/clock-check.ts'
+import { isReliable, PeerLeases } from '#src/backend/regions/health/peer-leases.ts'
 import { ServerHealth } from '#src/backend/regions/health/server-health.ts'
 import type { PeerOutages } from '#src/backend/regions/outages/outages.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
@@ -51,15 +52,25 @@ function createCluster(nodeErrorsMs = [0]) {
       idle.readAtMs = scheduler.nowMs
       return idle.totalMs
     }
-    const health = new ServerHealth({ registry: { readClocks }, idleMs, runtime, log: silentLogger })
+    const peerLeases = new PeerLeases(runtime)
+    const health = new ServerHealth({
+      registry: { readClocks },
+      peerLeases,
+      idleMs,
+      runtime,
+      log: silentLogger,
+    })
     const hasReliablePeer = async () =>
-      servers.some((peer) => peer.health !== health && peer.simProcess.isRunning && peer.health.isReliable)
+      servers.some(
+        (peer) =>
+          peer.health !== health && peer.simProcess.isRunning && isReliable(peer.health, DESCRIPTOR, []),
+      )
     health.start({ hasReliablePeer, isPartitioned: async () => false }, faults)
 
     async function renewAndRead() {
       const fields = {
         ...health.clock.leaseFields,
-        isReliable: health.isReliable,
+        isReliable: isReliable(health, DESCRIPTOR, []),
         isInMesh: faults.isInMesh,
         renewedAt: runtime.wallNowMs(),
       }
@@ -68,6 +79,7 @@ function createCluster(nodeErrorsMs = [0]) {
       lastRenewal = { renewedAt: fields.renewedAt, outages: [] }
       await health.observe(() => faults.call())
       const others = [...leases.values()].filter((lease) => lease.name !== name)
+      peerLeases.record(others)
       await health.compareLeases(others, async () => faults.isInMesh)
     }
     void every(
