@@ -6,7 +6,7 @@ import { formatCounts } from './fleet-command.ts'
 import { checkFleetSeed, type FleetSummary, summarizeFleet } from './fleet/fleet-seeds.ts'
 import { type FleetReport, runFleet } from './fleet/fleet.ts'
 import { DUTIES } from './fleet/liveness/liveness-history.ts'
-import { livenessPlan, randomServers, randomTtlMs } from './fleet/liveness/liveness-plan.ts'
+import { randomLivenessPlan, randomServers } from './fleet/liveness/liveness-plan.ts'
 import { describeServers, FAULT_NAMES, type FaultName } from './fleet/liveness/planned-server.ts'
 
 /** A campaign with at least this many seeds must cover every fault and every duty. */
@@ -41,7 +41,7 @@ export function checkLiveness(options: LivenessOptions): Promise<number> {
       runFleet({
         ...NO_WINDOW,
         seed: from,
-        plan: livenessPlan(randomServers(from, names), randomTtlMs(from)),
+        plan: randomLivenessPlan(from, randomServers(from, names)),
         show,
       }),
   })
@@ -53,12 +53,13 @@ export async function checkSeed(
   { once, fault }: Pick<LivenessOptions, 'once' | 'fault'>,
 ): Promise<CheckedSeed<FleetReport>> {
   const servers = randomServers(seed, selectFaults(fault))
-  const plan = livenessPlan(servers, randomTtlMs(seed))
+  const plan = randomLivenessPlan(seed, servers)
   const checked = await checkFleetSeed(seed, { ...NO_WINDOW, twice: !once, plan })
   if (checked.violations.length === 0) return checked
+  const detail = describeServers(servers) + (plan.lacksQueues ? '; no queues' : '')
   return {
     ...checked,
-    violations: [{ rule: 'servers', detail: describeServers(servers) }, ...checked.violations],
+    violations: [{ rule: 'servers', detail }, ...checked.violations],
   }
 }
 

@@ -29,6 +29,22 @@ it.each(FAULTS)(
   },
 )
 
+it.each(['cut off', 'no conditional writes'] as const)(
+  '[HEALTH-1600] a region without queues sends its player elsewhere after the fault "%s"',
+  async (name) => {
+    const plan = livenessPlan([
+      { name: 'main', region: 'main', dc: 'dc1' },
+      { name: 'eu', region: 'eu', dc: 'dc2' },
+      { name: 'us', region: 'us', dc: 'dc3', fault: { ...LATER, name, isSilent: true } },
+    ])
+
+    const options = { seconds: 0, twice: false, plan: { ...plan, lacksQueues: true } }
+    const { violations, report } = await checkFleetSeed(1, options)
+    expect(violations).toEqual([])
+    expect(report?.matchmaking['disconnect']).toBe(1)
+  },
+)
+
 const STORE_FAULTS: PlannedFault[] = [
   { name: 'clock drift', onset: 'while running', atMs: 1_000, offsetMs: 6_500 },
   {

@@ -103,6 +103,8 @@ export interface FleetPlan {
   readonly taskEnding?: TaskEnding
   /** Set if this run tests liveness. It then has only these servers and their faults. */
   readonly liveness?: readonly PlannedServer[]
+  /** True if the servers of a liveness run have no queues, so their players only have sessions. */
+  readonly lacksQueues?: boolean
 }
 
 export interface AsyncPlan {

@@ -152,6 +152,7 @@ type LivenessRule =
   | 'a match was cut short'
   | 'a timer fired early'
   | 'a prompt player lost a turn'
+  | 'a server without the store kept its player'
   | 'a healthy server was not ready'
   | 'a server did not recover from a clock jump'
   | "a server's time was wrong"

@@ -93,7 +93,7 @@ export class FailoverClient<View> {
     for (let failures = 0; ; failures++) {
       const [origin = ''] = this.#ranked()
       const startMs = this.runtime.monotonicNowMs()
-      if (FINAL_CODES.has(await this.#listen(new URL(path(), origin), events))) return
+      if (FINAL_CODES.has(await this.listen(new URL(path(), origin), events))) return
 
       const nowMs = this.runtime.monotonicNowMs()
       this.#failedAtMs.set(origin, nowMs)
@@ -108,8 +108,8 @@ export class FailoverClient<View> {
     this.socket?.close()
   }
 
-  /** Resolves with the socket's close code. */
-  async #listen(url: URL, events: Omit<MatchSocketEvents<View>, 'closed'>): Promise<number | undefined> {
+  /** Opens one socket, and resolves with its close code. */
+  async listen(url: URL, events: Omit<MatchSocketEvents<View>, 'closed'>): Promise<number | undefined> {
     const closed = Promise.withResolvers<number | undefined>()
     let cancelTimer: (() => void) | undefined
     const watchForSilence = () => {

@@ -69,6 +69,10 @@ function faultSwitches(
     'no store': blockStore(STATEMENT_KINDS),
     'no writes': blockStore(['write', 'conditional write']),
     'no conditional writes': blockStore(['conditional write']),
+    'cut off': (isOn) => {
+      blockStore(STATEMENT_KINDS)(isOn)
+      blockMesh([mesh.blockedInbound, mesh.blockedOutbound])(isOn)
+    },
     'slow store': () => (storeLink.latencyMs = latencyMs),
     'flapping store': blockStore(STATEMENT_KINDS),
     'mostly paused': freeze,

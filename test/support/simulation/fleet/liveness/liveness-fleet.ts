@@ -19,6 +19,7 @@ import {
   lastChangeMs,
   MESH_FAULTS,
   type PlannedServer,
+  STORE_LOSSES,
 } from './planned-server.ts'
 
 const STARTUP_MS = 6_000
@@ -62,6 +63,7 @@ export class LivenessFleet {
     // These players only stay connected, for longer than the short TTL.
     for (const { name } of this.#healthy)
       void this.#player({ userId: `idle-at-${name}`, origins: [serverOrigin(name)] }).connect()
+    for (const server of this.#servers) this.#waitForDisconnect(server)
 
     const lastArrivalMs = Math.max(LAST_ARRIVAL_MS, this.#time.rightAgainAtMs + 2 * ARRIVAL_INTERVAL_MS)
     for (let round = 1; scheduler.nowMs < lastArrivalMs || history.hasOpenDuties; round++) {
@@ -92,7 +94,7 @@ export class LivenessFleet {
   }
 
   #startServers(): void {
-    const studio = this.#studio()
+    const studio = this.#world.plan.lacksQueues ? NO_STUDIO : this.#studio()
     for (const { fault, ...location } of this.#servers) {
       const main = location.region !== 'main' && { mainUrl: serverOrigin('main') }
       const server = new FleetServer(this.#world, { ...location, ...main }, this.#sabotage, studio)
@@ -118,6 +120,21 @@ export class LivenessFleet {
         return { sentAtMs: this.#world.scheduler.nowMs }
       },
     }
+  }
+
+  /** A server that loses the store must send its players elsewhere. Their sockets still work, so they would stay. */
+  #waitForDisconnect(server: PlannedServer): void {
+    const { name, fault } = server
+    if (fault?.onset !== 'while running' || !hasFault(server, STORE_LOSSES)) return
+    if (!this.#canNoticeFault(server)) return
+
+    const player = this.#player({ userId: `stranded-at-${name}`, origins: [serverOrigin(name)] })
+    void player.waitForDisconnect(fault.atMs)
+  }
+
+  /** A server that is cut off notices that only by the silence of other regions. */
+  #canNoticeFault({ region, fault }: PlannedServer): boolean {
+    return fault?.name !== 'cut off' || this.#servers.some((other) => other.region !== region)
   }
 
   async #playGame(round: number): Promise<void> {
@@ -147,6 +164,7 @@ export class LivenessFleet {
       this.#player({ game, userId: game.userIds[1], origins: Array.from(route, serverOrigin), target }),
     ]
     await Promise.all(players.map((player) => player.connect()))
+    if (this.#world.plan.lacksQueues) return
     for (const player of players) void player.play(game)
   }
 

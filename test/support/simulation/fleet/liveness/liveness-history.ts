@@ -11,6 +11,7 @@ import type { PlannedFault, PlannedServer } from './planned-server.ts'
 export const DUTIES = {
   start: { limitMs: 5_000, rule: 'a session did not start in time' },
   'forwarded start': { limitMs: 5_000, rule: 'a main server without the store did not forward a start' },
+  disconnect: { limitMs: 5_000, rule: 'a server without the store kept its player' },
   'live match': { limitMs: 5_000, rule: 'strangers were not matched in time' },
   'async match': { limitMs: 10_000, rule: 'strangers were not matched in time' },
   move: { limitMs: 5_000, rule: 'a move was not accepted in time' },

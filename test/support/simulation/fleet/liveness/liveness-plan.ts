@@ -23,6 +23,7 @@ const SHARED_CLOCK_SHARE = 0.4
 const ONSETS = ['while running', 'while running', 'while running', 'from boot', 'from a restart'] as const
 const FIXED_ONSETS: Partial<Record<FaultName, PlannedFault['onset']>> = {
   dead: 'while running',
+  'cut off': 'while running',
   suspended: 'while running',
   'clock drift': 'while running',
   'all clocks jump': 'while running',
@@ -54,8 +55,10 @@ export function livenessPlan(servers: readonly PlannedServer[], ttlMs = SHORT_TT
   }
 }
 
-export function randomTtlMs(seed: number): number {
-  return pick(seededStream(seed, 'liveness TTL'), [SHORT_TTL_MS, USUAL_TTL_MS])
+/** Every fourth seed runs without queues. */
+export function randomLivenessPlan(seed: number, servers: readonly PlannedServer[]): Partial<FleetPlan> {
+  const ttlMs = pick(seededStream(seed, 'liveness TTL'), [SHORT_TTL_MS, USUAL_TTL_MS])
+  return { ...livenessPlan(servers, ttlMs), lacksQueues: seed % 4 === 0 }
 }
 
 /** The seeds take turns with the faults in `names`, and one seed in each round has no fault. */
@@ -133,6 +136,7 @@ function randomParameters(random: RandomStream, name: FaultName): Partial<Planne
     case 'no store':
     case 'no writes':
     case 'no conditional writes':
+    case 'cut off':
       return { isSilent }
     case 'slow store':
       return { latencyMs: pick(random, [500, 1_000, 1_800, 2_800, 4_500]) }

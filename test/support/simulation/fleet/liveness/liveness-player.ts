@@ -60,6 +60,17 @@ export class LivenessPlayer {
     if (this.#sessionId) void this.#stayConnected()
   }
 
+  /** Opens one socket at a server that loses the store at `lostAtMs`. That server must then close the socket. */
+  async waitForDisconnect(lostAtMs: number): Promise<void> {
+    const { userId, origins } = this.#options
+    await this.start()
+
+    this.#history.expect('disconnect', userId, undefined, lostAtMs - this.#client.runtime.monotonicNowMs())
+    const url = new URL(`/game/sessions/${this.#sessionId}/live`, origins[0])
+    await this.#client.listen(url, { opened: () => {}, message: () => {} })
+    this.#history.fulfill('disconnect', userId)
+  }
+
   async play(game: Game): Promise<void> {
     const { userId } = this.#options
     const path = `/game/players/${userId}/ticket`

@@ -1,5 +1,7 @@
 import type { DataCenter } from '../database/sites.ts'
 
+/** A server with one of these faults can serve no player. One that is `cut off` has lost both the store and the mesh. */
+export const STORE_LOSSES = ['no store', 'no writes', 'no conditional writes', 'cut off'] as const
 export const MESH_FAULTS = ['no mesh', 'no inbound mesh', 'no outbound mesh', 'flapping mesh'] as const
 /** A server keeps serving through these faults. */
 export const CLOCK_FAULTS = [
@@ -20,9 +22,7 @@ export const CLUSTER_FAULTS = [
 
 export const FAULT_NAMES = [
   'dead',
-  'no store',
-  'no writes',
-  'no conditional writes',
+  ...STORE_LOSSES,
   'slow store',
   'flapping store',
   'mostly paused',
