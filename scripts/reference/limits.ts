@@ -89,7 +89,7 @@ const SUBJECTS: readonly Subject[] = [
   {
     title: 'Rate limits per player',
     introduction:
-      'Each server counts separately. Game servers and operators are exempt. Without `PLAYER_KEY`, these limits apply only to WebSockets.',
+      'Each server counts separately. Game servers and operators are exempt. Without `PLAYER_KEY`, these limits apply only to WebSockets, and illegal moves count only as messages.',
     rows: [
       [
         'Requests and messages',

@@ -34,6 +34,7 @@ const PROBLEMS_RU: Readonly<Record<string, string>> = {
   store: 'он не может работать с хранилищем',
   slow: 'он работает слишком медленно',
   mesh: 'у него нет связи с другими серверами',
+  key: 'кластер требует аутентификации, а у него нет PLAYER_KEY',
 } satisfies Record<HealthProblem, string>
 
 export const SUMMARY_EN: SummaryMessages = {

@@ -47,6 +47,8 @@ export interface ConsoleDeps {
   readonly stats?: ClusterStats | undefined
   /** Authenticates a token, and throws if the token is invalid. Undefined if authentication is off. */
   readonly identify?: (token: string) => Caller | Promise<Caller>
+  /** Returns true if the cluster now requires authentication, but this server has no PLAYER_KEY. */
+  readonly isLocked?: (() => boolean) | undefined
   /** Set only if the server runs under `gamemesh up`. */
   readonly demo?: Demo
   readonly runtime: Runtime
@@ -200,6 +202,9 @@ export class ConsoleFeeds {
       if (hasTokenExpired(page.caller, wallMs)) {
         this.#pages.delete(page)
         page.socket.close(4401, 'the token expired or was revoked')
+      } else if (this.#deps.isLocked?.()) {
+        this.#pages.delete(page)
+        page.socket.close(1012, 'the server has no PLAYER_KEY; connect to another server')
       } else if (page.isAdmitted)
         guardSocket(this.#deps.runtime, page.socket, () => this.#sendUpdates(page, cluster))
     }

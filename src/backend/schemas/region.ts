@@ -201,7 +201,7 @@ const serverView = z
     base_url: z.string().optional(),
     draining: z.boolean().optional(),
     problem: z.string().optional().meta({
-      description: 'Why the server is unhealthy: `store`, `slow` or `mesh`. Absent if it is healthy.',
+      description: 'Why the server is unhealthy: `store`, `slow`, `mesh` or `key`. Absent if it is healthy.',
     }),
     capacity: count.optional(),
     active_sessions: count.optional(),

@@ -14,6 +14,10 @@ export const HEALTH_PROBLEMS = {
     description: 'it cannot reach the other servers',
     remedy: 'set MESH_ADDRESS on each server to an address that the others can reach, and open its TCP port',
   },
+  key: {
+    description: 'the cluster requires authentication, but it has no PLAYER_KEY',
+    remedy: 'set PLAYER_KEY on this server, and restart it',
+  },
 }
 
 /** A newer server can report a problem that this version does not know. */

@@ -56,6 +56,15 @@ describe('the console feed', () => {
     expect(cluster.regions[0]).toMatchObject({ region: 'eu', status: 'unavailable' })
   })
 
+  it('[HEALTH-1601] closes an open page once the cluster requires a key that this server lacks', async () => {
+    let isLocked = false
+    const { open, advance } = createConsole({ isLocked: () => isLocked })
+    const page = await open()
+    isLocked = true
+    await advance(1_000)
+    expect(page.closed).toMatchObject({ code: 1012 })
+  })
+
   it('[CON-8] sends heartbeats when nothing changes', async () => {
     const { open, advance } = createConsole()
     const page = await open()
