@@ -1,5 +1,7 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '#src/backend/index.ts'
+import type { RulesMatch } from '#src/backend/matches/match.ts'
+import { MatchClock } from '#src/backend/matches/rules/match-clock.ts'
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import { directRules } from '#support/direct-rules.ts'
@@ -164,6 +166,36 @@ describe('the match clock', () => {
     await localOutage(20_000)
     expect(await events()).toContain('timer')
   })
+
+  it.each([
+    ['all members are connected to other servers', { server: 'us' }, 0],
+    ['a member is connected here', { server: 'here' }, 11_000],
+    ['a member has no socket, and may use HTTP here', { server: 'us', isDisconnected: true }, 11_000],
+  ] as const)(
+    '[MATCH-203] credits a local outage only if it can matter: %s',
+    async (_, connection, pausedMs) => {
+      const { match, runtime, advance } = await startTurn()
+      const row = (await match.get()) as RulesMatch
+      const members = row.members.map((member, index) => ({
+        ...member,
+        server: 'eu',
+        ...(index === 0 && connection),
+      }))
+      const outages = [
+        { startMs: runtime.wallNowMs(), endMs: runtime.wallNowMs() + 6_000, isLocal: true },
+      ] as const
+      const clock = new MatchClock(
+        { outages },
+        { failures: () => [], pauses: [] },
+        runtime,
+        undefined,
+        'here',
+      )
+      await advance(12_000)
+
+      expect(clock.settle({ ...row, members }, runtime.wallNowMs()).clock.pausedMs).toBe(pausedMs)
+    },
+  )
 
   it('[MATCH-200] keeps running after a write by a server whose clock was an hour ahead', async () => {
     const { runtime, advance, timedMove, match, memory } = await startTurn()
