@@ -122,6 +122,8 @@ export interface TransferStore {
   finishCreation(): Promise<void>
   recordVersion(): Promise<void>
   findAdditions(): Promise<Additions>
+  /** Counts the rows that another program wrote to an adopted `sessions` table. `read` omits them. */
+  countHistoryRows?(): Promise<number>
 }
 
 export function toScoreRecord(id: string, row: StoredScore): ScoreRecord {

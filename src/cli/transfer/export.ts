@@ -29,12 +29,14 @@ export function exportData(argv: readonly string[]): Promise<number> {
 
       const report = await withStoppedStore(config, 'export', async (store) => {
         const omissions = describeOmissions(await store.findAdditions())
+        const historyRows = (await store.countHistoryRows?.()) ?? 0
         const skipped: string[] = []
         const counts = await exportStore(store, path, (name) => skipped.push(name))
         return [
           `exported ${describeStore(config)} to ${path}`,
           ...describeCounts(counts),
           ...describeSkipped(skipped),
+          ...describeHistory(historyRows),
           ...omissions,
         ]
       })
@@ -46,6 +48,14 @@ export function exportData(argv: readonly string[]): Promise<number> {
 function describeSkipped(names: readonly string[]): string[] {
   if (names.length === 0) return []
   return [`the file omits ${countUnreadable(names.length)}`, ...names.map((name) => `  ${name}`)]
+}
+
+function describeHistory(count: number): string[] {
+  if (count === 0) return []
+  return [
+    `the file omits ${count.toLocaleString('en-US')} ${count === 1 ? 'row' : 'rows'} that another program wrote to ` +
+      'the sessions table; to keep that history, copy the table with COPY in cqlsh before you drop the keyspace',
+  ]
 }
 
 /** A later version may also have added fields, which this version cannot list. */

@@ -179,7 +179,7 @@ async function withKeyspace<T>(
   const { client } = connection
   try {
     const schema = new Schema(client, options, consistencyLevels(options), runtime, log)
-    await schema.prepare()
+    await schema.prepareCommand()
     return await use(client, schema)
   } finally {
     await connection.close()

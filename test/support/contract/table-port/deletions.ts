@@ -116,8 +116,8 @@ export function deletionRules({ call, newSession, newOperation }: Tables): void 
       await writeRows(2_000)
       expect(await read()).toEqual({ ids: [], owners: [], relocations: 0, keepAlives: 0 })
       await writeRows(3_000)
-      const owners = [{ sessionId, writtenAtUs: 3_000 }]
-      expect(await read()).toEqual({ ids: [sessionId], owners, relocations: 1, keepAlives: 1 })
+      const ids = [{ sessionId, writtenAtUs: 3_000 }]
+      expect(await read()).toEqual({ ids, owners: ids, relocations: 1, keepAlives: 1 })
     })
 
     it("[DEL-9] deletes a range of a user's list, excluding the bounds and newer writes", async () => {

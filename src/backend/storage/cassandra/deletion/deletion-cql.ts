@@ -1,14 +1,25 @@
+import type cassandra from 'cassandra-driver'
 import type { Statement } from '../connection/statement.ts'
 import { type DeletionWrite, MARKER_TTL_SECONDS, type RowDeletion } from '../sessions/table-port.ts'
 
 /** The CQL statements for deleting sessions. As in `cql.ts`, only validated names are interpolated. */
+
+/**
+ * The program that filled an adopted `sessions` table may have inserted a row at 10:00, and updated only its `status`
+ * at 10:30. A tombstone must be later than every column, or part of the row would survive.
+ */
+const WRITE_TIMES = ['user_id', 'region', 'started_at', 'status'].map((column) => `writetime(${column})`)
+
+export function parseLastWriteUs(row: cassandra.types.Row): number {
+  return Math.max(...WRITE_TIMES.map((name) => Number(row[name] ?? 0)))
+}
 
 export function deletionQueries(keyspace: string) {
   return {
     readSessionIds:
       `SELECT session_id FROM ${keyspace}.user_sessions ` +
       'WHERE user_id = ? AND session_id > ? AND session_id <= ? LIMIT ?',
-    readPublicIds: `SELECT session_id FROM ${keyspace}.sessions WHERE user_id = ? LIMIT ?`,
+    readPublicIds: `SELECT session_id, ${WRITE_TIMES.join(', ')} FROM ${keyspace}.sessions WHERE user_id = ? LIMIT ?`,
     readOwnerRows:
       `SELECT session_id, writetime(user_id) AS written_at FROM ${keyspace}.session_owners ` +
       'WHERE user_id = ? LIMIT ?',

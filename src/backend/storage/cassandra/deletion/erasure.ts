@@ -2,7 +2,7 @@ import type { ListPosition } from '../../../sessions/ports.ts'
 import type { ActiveSession } from '../../../sessions/session.ts'
 import type { Call } from '../connection/call.ts'
 import { MAX_DELETED_PER_BATCH as PAGE_SIZE, type SessionDeleter } from './session-deleter.ts'
-import type { OwnerRow, TablePort } from '../sessions/table-port.ts'
+import type { TablePort, WrittenId } from '../sessions/table-port.ts'
 
 const MICROSECONDS_PER_MS = 1_000
 
@@ -33,7 +33,7 @@ export class Erasure {
       (afterId) => deletions.readSessionIds(userId, PAGE_SIZE, afterId),
       (ids) => this.#deleteSessions(ids),
     )
-    await this.#forEachPage<string>(
+    await this.#forEachPage(
       () => deletions.readPublicIds(userId, PAGE_SIZE),
       (ids) => this.#deletePublicRows(ids),
     )
@@ -69,16 +69,17 @@ export class Erasure {
   }
 
   /**
-   * Deletes the user's remaining `sessions` rows. These come from a duplicate start request, or from a session that
-   * started during the erasure.
+   * Deletes the user's remaining `sessions` rows. These come from a duplicate start request, from a session that
+   * started during the erasure, or from an adopted table. `readPublicRow` skips the last kind, which is not a session.
    */
-  async #deletePublicRows(ids: readonly string[]): Promise<void> {
+  async #deletePublicRows(ids: readonly WrittenId[]): Promise<void> {
     const rows = await Promise.all(
-      ids.map((id) => this.#call.read(() => this.#tables.readPublicRow(id, 'quorum'))),
+      ids.map(({ sessionId }) => this.#call.read(() => this.#tables.readPublicRow(sessionId, 'quorum'))),
     )
-    await this.#deleteSessions(ids)
+    await this.#deleteSessions(ids.map(({ sessionId }) => sessionId))
     const ownRows = rows.flatMap((row) => (row?.userId === this.#userId ? [row] : []))
     await Promise.all(ownRows.map((row) => this.#deleter.deleteStrayRows(row, [row], this.#call)))
+    await this.#deleteById(ids.filter((_, index) => !rows[index]))
   }
 
   /**
@@ -100,9 +101,14 @@ export class Erasure {
    * in flight, and could create a session that has no owner row. To prevent that, each row's session is also marked as
    * deleted.
    */
-  async #deleteOwnerRows(rows: readonly OwnerRow[]): Promise<void> {
+  async #deleteOwnerRows(rows: readonly WrittenId[]): Promise<void> {
     await this.#deleteSessions(rows.map(({ sessionId }) => sessionId))
-    const deletions = rows.map(({ sessionId, writtenAtUs }) => {
+    await this.#deleteById(rows)
+  }
+
+  /** Deletes the rows that are keyed by a session ID alone, and marks each session as deleted. */
+  async #deleteById(ids: readonly WrittenId[]): Promise<void> {
+    const deletions = ids.map(({ sessionId, writtenAtUs }) => {
       const location = { startedAtMs: undefined, region: undefined, writtenAtUs }
       return this.#deleter.deleteStrayRows({ userId: this.#userId, sessionId }, [location], this.#call)
     })

@@ -59,6 +59,12 @@ export const SCHEMA_STEPS: readonly SchemaStep[] = [
   },
 ]
 
+export function tablesCreatedBy(steps: readonly SchemaStep[]): string[] {
+  return steps
+    .flatMap((step) => step.statements('keyspace'))
+    .flatMap((statement) => /^CREATE TABLE IF NOT EXISTS keyspace\.(\w+)/.exec(statement)?.[1] ?? [])
+}
+
 function clusterTables(keyspace: string): string[] {
   return [
     `CREATE TABLE IF NOT EXISTS ${keyspace}.settings (name text PRIMARY KEY, value text)`,
@@ -76,6 +82,8 @@ function sessionTables(keyspace: string): string[] {
     `CREATE TABLE IF NOT EXISTS ${keyspace}.user_sessions (${session}, started_by text, ended_by text, kept_by text, ` +
       'active_session_id text static, last_session_id text static, PRIMARY KEY (user_id, session_id))',
     `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions (${session}, PRIMARY KEY (session_id))`,
+    // Completes an adopted table (see adoption.ts), and does nothing to a table that the previous statement created.
+    `ALTER TABLE ${keyspace}.sessions ADD IF NOT EXISTS (${session})`,
     // External programs and erasures use this index. A storage-attached index (SAI) would not be cheaper (see
     // docs/decisions/0005-cassandra-store.md).
     `CREATE INDEX IF NOT EXISTS ON ${keyspace}.sessions (user_id)`,

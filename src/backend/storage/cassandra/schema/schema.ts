@@ -10,8 +10,9 @@ import { describeError, responseCode } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import { createStartupBackoff } from '../connection/startup-backoff.ts'
 import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from '../options.ts'
+import { ADOPTABLE_COLUMNS, isAdoptable, readTableShapes } from './adoption.ts'
 import { KeyspaceVersion } from './keyspace-version.ts'
-import { FORMAT, SCHEMA_STEPS, type SchemaStep } from './schema-steps.ts'
+import { FORMAT, SCHEMA_STEPS, type SchemaStep, tablesCreatedBy } from './schema-steps.ts'
 
 const { types } = cassandra
 const { unauthorized, configError, syntaxError } = types.responseErrorCodes
@@ -38,6 +39,9 @@ const CHANGE_TIMEOUT_MS = 20_000
 const RETRY_MS = 500
 const AGREEMENT_POLL_MS = 100
 const GRANT_HINT = 'grant CREATE, ALTER, SELECT and MODIFY on the keyspace'
+
+/** Only a server or an import adopts a `sessions` table, so that a command such as `doctor` never changes one. */
+type Migrator = 'server' | 'import' | 'command'
 
 /**
  * Migrates the schema to the current version. Several servers can migrate at once: every statement is
@@ -79,15 +83,19 @@ export class Schema {
    */
   prepare(afterMigration: () => Promise<void> = async () => {}): Promise<readonly SchemaStep[]> {
     return this.retry(async () => {
-      const skipped = await this.#migrate({ isImport: false })
+      const skipped = await this.#migrate(this.#options.skipSchemaUpgrade ? 'command' : 'server')
       await afterMigration()
       return skipped
     })
   }
 
+  async prepareCommand(): Promise<void> {
+    await this.retry(() => this.#migrate('command'))
+  }
+
   /** Does not record the steps, so a new keyspace keeps servers out until `recordAllSteps`. */
   async prepareImport(): Promise<void> {
-    await this.retry(() => this.#migrate({ isImport: true }))
+    await this.retry(() => this.#migrate('import'))
   }
 
   /** Writes to every replica, so that a server at any site can start after the import. */
@@ -143,7 +151,8 @@ export class Schema {
   }
 
   /** Returns the steps that it has skipped. */
-  async #migrate({ isImport }: { readonly isImport: boolean }): Promise<readonly SchemaStep[]> {
+  async #migrate(migrator: Migrator): Promise<readonly SchemaStep[]> {
+    const isImport = migrator === 'import'
     const comment = await this.#readComment()
     await this.#checkFormat(comment)
     const done = comment === undefined ? new Set<number>() : await this.#completedSteps()
@@ -157,7 +166,7 @@ export class Schema {
     // An interrupted migration may have created tables through another node. Wait until this node has those tables,
     // because creating a table twice would give it two different IDs.
     await this.#waitForAgreement(node)
-    if (comment === undefined) await this.#rejectForeignSessionsTable(node)
+    if (comment === undefined) await this.#checkForeignTables(migrator, node)
     if (!(await this.replication())) await this.#createKeyspace(node)
     await this.#client.execute(createStepsTable(keyspace, isImport), [], node)
     // A server with another format may have created the table first.
@@ -185,17 +194,29 @@ export class Schema {
     return rows[0] && (rows[0]['comment'] ?? '')
   }
 
-  /** Rejects if another program created the `sessions` table, which would then lack most of our columns. */
-  async #rejectForeignSessionsTable(node: cassandra.QueryOptions): Promise<void> {
-    const query = 'SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?'
-    const tables = (await this.#client.execute(query, [this.#keyspace], node)).rows.map(
-      (row) => row['table_name'],
-    )
-    if (!tables.includes('sessions') || tables.includes('schema_steps')) return
-    throw new CassandraStartError(
-      `keyspace ${this.#keyspace} has a sessions table that Gamemesh did not create, and was not changed; ` +
-        'set CASSANDRA_KEYSPACE to a new name',
-    )
+  /** Rejects if another program created a table with one of our names, unless that table can be adopted. */
+  async #checkForeignTables(migrator: Migrator, node: cassandra.QueryOptions): Promise<void> {
+    const keyspace = this.#keyspace
+    const tables = ['schema_steps', ...tablesCreatedBy(this.#steps)]
+    const shapes = await readTableShapes(this.#client, keyspace, tables, node)
+    // Another server has begun to migrate in the meantime, so it has already made this check.
+    if (shapes.has('schema_steps')) return
+
+    for (const [table, shape] of shapes) {
+      if (isAdoptable(table, shape)) continue
+      throw new CassandraStartError(
+        `keyspace ${keyspace} has a ${table} table that Gamemesh did not create, and was not changed; ` +
+          `set CASSANDRA_KEYSPACE to a new name. Gamemesh can adopt only this table: sessions (${ADOPTABLE_COLUMNS})`,
+      )
+    }
+
+    if (!shapes.has('sessions')) return
+    if (migrator === 'command')
+      throw new CassandraStartError(
+        `keyspace ${keyspace} has a sessions table that Gamemesh has not adopted yet, and was not changed; ` +
+          'start a server first, which adds its columns to the table and keeps every row',
+      )
+    this.#log.info('adopting the existing sessions table; its rows are kept as history', { keyspace })
   }
 
   async #checkFormat(comment: string | undefined): Promise<void> {

@@ -37,8 +37,9 @@ export function statements(keyspace: string) {
   const { names, placeholders, assignments } = SESSION_CQL
   const authorityColumns = `${names}, started_by, ended_by, kept_by`
   const insertAuthority = `INSERT INTO ${authority} (${names}, started_by) VALUES (${placeholders}, ?)`
+  // An adopted `sessions` table may have a default TTL, after which an active session could not be found by its ID.
   const putCopy = (table: string) =>
-    `INSERT INTO ${keyspace}.${table} (${names}) VALUES (${placeholders}) USING TIMESTAMP ?`
+    `INSERT INTO ${keyspace}.${table} (${names}) VALUES (${placeholders}) USING TIMESTAMP ? AND TTL 0`
   return {
     keyspace,
     // DISTINCT returns the static columns even if the partition has no rows.

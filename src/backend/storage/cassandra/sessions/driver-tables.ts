@@ -9,7 +9,7 @@ import {
   toUnavailableError,
 } from '../connection/driver-errors.ts'
 import { WriteBatcher } from '../connection/write-batcher.ts'
-import { deletionQueries, rowDeletionStatements } from '../deletion/deletion-cql.ts'
+import { deletionQueries, parseLastWriteUs, rowDeletionStatements } from '../deletion/deletion-cql.ts'
 import { scanSessionIds } from './session-id-scan.ts'
 import { conditionalWriteOptions, execute, rangeReader, type Statement } from '../connection/statement.ts'
 import { scanPage } from '../connection/token-scan.ts'
@@ -250,7 +250,10 @@ export class DriverTables implements TablePort {
           readIds(cql.readSessionIds, [userId, after, last, count], serial)
         return scanSessionIds(readRange, afterId, limit)
       },
-      readPublicIds: (userId, limit) => readIds(cql.readPublicIds, [userId, limit], quorum),
+      readPublicIds: async (userId, limit) => {
+        const rows = await this.#readRows(cql.readPublicIds, [userId, limit], quorum)
+        return rows.map((row) => ({ sessionId: sessionId(row), writtenAtUs: parseLastWriteUs(row) }))
+      },
       readOwnerRows: async (userId, limit) => {
         const rows = await this.#readRows(cql.readOwnerRows, [userId, limit], quorum)
         return rows.map((row) => ({ sessionId: sessionId(row), writtenAtUs: countColumn(row, 'written_at') }))

@@ -83,7 +83,7 @@ function toParams(session: Session, fields: readonly Field[]): unknown[] {
 
 /**
  * Returns undefined if a required column is missing. This happens if a replica received an update before the original
- * insert, or if a partition has only static columns.
+ * insert, if a partition has only static columns, or if the row was in an adopted `sessions` table.
  */
 export function parseSession(row: cassandra.types.Row): Session | undefined {
   const fields: Partial<Record<Field, unknown>> = {}

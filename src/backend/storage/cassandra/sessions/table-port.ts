@@ -254,17 +254,18 @@ export function needsGlobalWrite({ table }: PlainWrite): boolean {
 export interface DeletionPort {
   /** Returns the IDs in the user's partition of `user_sessions`, in ascending order. Reads at SERIAL. */
   readSessionIds(userId: string, limit: number, afterId?: string): Promise<readonly string[]>
-  /** Returns the IDs of the user's rows in `sessions`. Reads at QUORUM. */
-  readPublicIds(userId: string, limit: number): Promise<readonly string[]>
+  /** Returns the IDs of the user's rows in `sessions`, including the old rows of an adopted table. Reads at QUORUM. */
+  readPublicIds(userId: string, limit: number): Promise<readonly WrittenId[]>
   /** Returns the user's rows in `session_owners`. Reads at QUORUM. */
-  readOwnerRows(userId: string, limit: number): Promise<readonly OwnerRow[]>
+  readOwnerRows(userId: string, limit: number): Promise<readonly WrittenId[]>
   /** Returns the write timestamp of a deletion marker, or undefined if the marker does not exist. Reads at QUORUM. */
   readMarker(key: string): Promise<number | undefined>
   /** Deletes rows from `user_sessions` in one conditional batch, which commits at QUORUM. Never rejects. */
   deleteRows(deletion: RowDeletion): Promise<DecisionOutcome>
 }
 
-export interface OwnerRow {
+/** The key of a row that an index on `user_id` has found, and the row's highest write timestamp. */
+export interface WrittenId {
   readonly sessionId: string
   readonly writtenAtUs: number
 }

@@ -30,7 +30,7 @@ export async function withCassandraTransfer<T>(
     if (direction !== 'import' && !(await schema.replication()))
       throw new CassandraStartError(`keyspace ${keyspace} does not exist; check CASSANDRA_KEYSPACE`)
 
-    await (direction === 'import' ? schema.prepareImport() : schema.prepare())
+    await (direction === 'import' ? schema.prepareImport() : schema.prepareCommand())
 
     const { settings, clusterValues } = sharedValues(client, options)
     // A write that was acknowledged at LOCAL_QUORUM may exist at only one site, so an export reads every replica.
@@ -49,10 +49,18 @@ export async function withCassandraTransfer<T>(
         writer: await schema.version.read(),
         schemaChanges: await listUnknownSteps(bulk),
       }),
+      countHistoryRows: () => countHistoryRows(bulk),
     })
   } finally {
     await connection.close()
   }
+}
+
+async function countHistoryRows(bulk: BulkClient): Promise<number> {
+  let count = 0
+  for await (const { version } of bulk.scan('sessions', 'session_id', 'version'))
+    if (version === null) count += 1
+  return count
 }
 
 async function listUnknownSteps(bulk: BulkClient): Promise<string[]> {

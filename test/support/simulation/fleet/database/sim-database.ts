@@ -10,9 +10,9 @@ import {
   isDeletionWrite,
   type IndexedHour,
   type ListRows,
-  type OwnerRow,
   type PlainWrite,
   type PublicRow,
+  type WrittenId,
 } from '#src/backend/storage/cassandra/sessions/table-port.ts'
 import { type Cells, type Mutation, ReplicatedTable } from './replicas.ts'
 import { toAuthorityRow, toCells, number, asString, UserPartition } from './user-partition.ts'
@@ -155,7 +155,7 @@ export class SimDatabase {
     table: 'sessions' | 'session_owners',
     userId: string,
     { replicas, nowMs }: ReadView,
-  ): OwnerRow[] {
+  ): WrittenId[] {
     const rows = table === 'sessions' ? this.#sessions : this.#owners
     return [...rows.partitions()].flatMap((sessionId) => {
       const cells = rows.get(sessionId, ONLY, replicas, nowMs)

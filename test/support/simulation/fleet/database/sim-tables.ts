@@ -48,10 +48,7 @@ export class SimTables implements TablePort {
       ),
     readPublicIds: (userId, limit) =>
       this.#read('read public IDs', 'quorum', (view) =>
-        this.#database
-          .rowsByUser('sessions', userId, view)
-          .slice(0, limit)
-          .map(({ sessionId }) => sessionId),
+        this.#database.rowsByUser('sessions', userId, view).slice(0, limit),
       ),
     readOwnerRows: (userId, limit) =>
       this.#read('read user owner rows', 'quorum', (view) =>
