@@ -27,10 +27,16 @@ interface SystemRuntimeOptions {
    */
   readonly log?: Logger
   readonly ignoresJumps?: boolean
+  /** Makes consecutive IDs share a prefix. See `createIdGenerator`. */
+  readonly groupsIds?: boolean
 }
 
 /** The production runtime, backed by the system clock, real timers and a random seed. */
-export function systemRuntime({ log, ignoresJumps = false }: SystemRuntimeOptions = {}): Runtime {
+export function systemRuntime({
+  log,
+  ignoresJumps = false,
+  groupsIds = false,
+}: SystemRuntimeOptions = {}): Runtime {
   const seed = randomBytes(6).readUIntBE(0, 6)
   const streams = new Map<string, RandomStream>()
   const monotonicNowMs = () => performance.now()
@@ -50,7 +56,7 @@ export function systemRuntime({ log, ignoresJumps = false }: SystemRuntimeOption
       }
       return stream
     },
-    newId: createIdGenerator(),
+    newId: groupsIds ? createIdGenerator() : () => v4(),
     reportError(error) {
       if (!log || error instanceof InvariantError) throw error
       logUnexpected(log, error)
@@ -91,7 +97,7 @@ const PREFIX_LENGTH = 8
  * the IDs unique.
  *
  * The shared prefix speeds up inserts in a store that sorts rows by ID. A batch of new rows touches a few disk pages
- * instead of one page per row.
+ * instead of one page per row. Cassandra hashes its keys, so there the IDs would only look like duplicates.
  */
 export function createIdGenerator(): () => string {
   let prefix = ''

@@ -117,6 +117,6 @@ async function openGuestTokens(
   runtime: Runtime,
 ): Promise<GuestTokens> {
   const { GuestTokens: Tokens } = await import('../auth/guest-tokens.ts')
-  // The runtime's consecutive IDs share a prefix, so guests would look alike in a game that shortens their IDs.
+  // The runtime's consecutive IDs can share a prefix, so guests would look alike in a game that shortens their IDs.
   return new Tokens({ secret, audience, issuer, wallNowMs: () => runtime.wallNowMs(), newId: randomUUID })
 }

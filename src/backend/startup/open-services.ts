@@ -49,7 +49,7 @@ export async function openServices(
   { log, lifecycle, port, isStopping, signal }: ServerState,
 ): Promise<ComposeDeps> {
   const tracer = await openTracer(config, lifecycle, log)
-  const runtime = systemRuntime({ log, ignoresJumps: true })
+  const runtime = systemRuntime({ log, ignoresJumps: true, groupsIds: config.storage.kind === 'embedded' })
   Object.assign(runtime, devHooks.timers)
   const metrics = createMetrics(config.region)
   const reportDiscard = createDiscardReporter(metrics.dataDiscarded, log, runtime)
