@@ -21,6 +21,7 @@ import { awayUserIds } from '../matches/presence/presence.ts'
 import type { RulesEngine } from '../matches/rules/rules-engine.ts'
 import { nextVersion } from '../matches/versioned-rows.ts'
 import { systemTicketLock } from '../matches/writes/row-locks.ts'
+import type { FailedJoins } from './failed-joins.ts'
 import type { Fill, Proposal } from './matcher/proposal.ts'
 import type { MatchmakingMetrics } from './ports.ts'
 import type { Queue } from './queue.ts'
@@ -36,6 +37,7 @@ export interface MatchStarterDeps {
   readonly gameServers: Pick<GameServers, 'allocate'>
   readonly rules: Pick<RulesEngine, 'apply' | 'join' | 'notifyPresence'>
   readonly failedStarts: FailedStarts
+  readonly failedJoins: FailedJoins
   readonly background: BackgroundWork
   readonly metrics?: MatchmakingMetrics | undefined
   readonly runtime: Runtime
@@ -90,34 +92,32 @@ export class MatchStarter {
 
   /**
    * Seats groups in a running match. One write seats every group that it can, and voids the claims of the others.
-   * Resolves with the stored match, or with undefined if a write fails or the match accepts none of the groups.
+   * Resolves with the stored match, or with undefined if a write fails.
    */
   fill({ vacancy: { matchId, rosterVersion }, groups }: Fill): Promise<Match | undefined> {
-    const { localMatches, rules, background } = this.#deps
+    const { localMatches, rules, failedJoins, background } = this.#deps
     return background.run(async () => {
       const areClaimed = await Promise.all(groups.map((group) => this.#claim(group, matchId, rosterVersion)))
       const claimed = groups.filter((_group, index) => areClaimed[index])
 
-      let rejected: Seating['rejected'] = []
-      let isAllRejected = false
+      let seating: Seating | undefined
       const decide = (match: Match, nowMs: number) => {
-        rejected = []
+        seating = { match, rejected: [], turnedAway: [] }
         if (match.rosterVersion !== rosterVersion || !isActive(match)) return match
 
-        let seating: Seating = { match, rejected }
         for (const group of claimed) seating = seatGroup(seating, group, rules, nowMs)
-        rejected = seating.rejected
 
         const seatedCount = newMembers(seating.match, match).length
-        isAllRejected = claimed.length > 0 && seatedCount === 0
         return seatedCount === groups.flat().length ? seating.match : voidPendingClaims(seating.match)
       }
 
       const written = await background.withTimeout('high', (deadline) =>
         localMatches.change(matchId, { decide }, deadline),
       )
+      const { rejected = [], turnedAway = [] } = seating ?? {}
+      for (const offer of turnedAway) failedJoins.failed(offer)
       await Promise.all(rejected.map(({ offer, reason }) => this.#rejectJoin(offer, reason)))
-      return isAllRejected ? undefined : written
+      return written
     })
   }
 

@@ -1,10 +1,11 @@
 import { every, type Runtime } from '../../base/runtime-port.ts'
 import type { FailedStarts } from '../matches/failed-starts.ts'
 import type { GameServers } from '../matches/hosting/game-servers.ts'
+import type { FailedJoins } from './failed-joins.ts'
 import type { MatchStarter } from './match-starter.ts'
 import { backfillRound } from './matcher/backfill.ts'
 import type { Pausable } from './matcher/pausable.ts'
-import { proposedVacancy } from './matcher/proposal.ts'
+import { type Fill, isProposed, proposedVacancy } from './matcher/proposal.ts'
 import { matchRound } from './matcher/round.ts'
 import { isVacancy, type OfferChange, offerKey, queueOf } from './offers.ts'
 import type { MatchmakingMetrics } from './ports.ts'
@@ -27,12 +28,17 @@ export const MAX_OFFERS_PER_QUEUE = 200_000
 /** Lower, so that free seats cannot crowd out the tickets that would fill them. */
 const MAX_VACANCIES_PER_QUEUE = MAX_OFFERS_PER_QUEUE / 2
 const MAX_BLOCKING_MS = 10
+/** The longest time that a ticket waits for a seat in matches that are still starting. */
+const MAX_HOLD_MS = 3_000
+/** After a ticket has waited that long in vain, no ticket in its queue waits for a starting match for this long. */
+const HOLD_PAUSE_MS = 60_000
 
 export interface MatchmakerDeps {
   readonly queues: Queues
   readonly starter: Pick<MatchStarter, 'start' | 'fill'>
   readonly gameServers: Pick<GameServers, 'usableRegions' | 'isFull'>
   readonly failedStarts: Pick<FailedStarts, 'isBackingOff'>
+  readonly failedJoins: Pick<FailedJoins, 'isBackingOff'>
   /** Returns the available regions, whether or not their allocators work. */
   readonly regions: () => readonly string[]
   /** The number of calls that the store can handle at once. */
@@ -45,6 +51,8 @@ interface Lease {
   readonly offer: Offer | Vacancy
   expiresAtMs: number
   readonly isClaimed: boolean
+  /** When the ticket first waited for a seat in a starting match. It outlasts a claim that fails. */
+  heldAtMs?: number | undefined
 }
 
 interface QueueState {
@@ -52,6 +60,7 @@ interface QueueState {
   readonly leases: Map<string, Lease>
   nextRoundAtMs: number
   lastStartAtMs: number
+  holdsResumeAtMs: number
 }
 
 /**
@@ -67,11 +76,7 @@ export class Matchmaker {
 
   constructor(deps: MatchmakerDeps) {
     this.#deps = deps
-    this.#states = new Map(
-      deps.queues
-        .values()
-        .map((queue) => [queue.name, { queue, leases: new Map(), nextRoundAtMs: 0, lastStartAtMs: 0 }]),
-    )
+    this.#states = new Map(deps.queues.values().map((queue) => [queue.name, initialState(queue)]))
   }
 
   start(): void {
@@ -106,7 +111,7 @@ export class Matchmaker {
       known ||
       state.leases.size < (isVacancy(offer) ? MAX_VACANCIES_PER_QUEUE : MAX_OFFERS_PER_QUEUE)
     ) {
-      state.leases.set(key, { offer, expiresAtMs, isClaimed: false })
+      state.leases.set(key, { offer, expiresAtMs, isClaimed: false, heldAtMs: known?.heldAtMs })
       if (!known || !isVacancy(offer)) state.nextRoundAtMs = 0
     }
   }
@@ -119,7 +124,10 @@ export class Matchmaker {
       if (nowMs < state.nextRoundAtMs) continue
       state.nextRoundAtMs = nowMs + IDLE_ROUND_INTERVAL_MS
       for (const [key, { expiresAtMs }] of state.leases) if (expiresAtMs <= nowMs) state.leases.delete(key)
-      const reserved = await this.#fillMatches(state)
+      // Both lists are taken at once, because a match can finish starting while a round is paused.
+      const { running, starting } = openMatches(state)
+      const seated = await this.#fillMatches(state, running)
+      const reserved = seated.union(await this.#holdTickets(state, starting, seated))
       const proposals = reserved.size + (await this.#startMatches(state, reserved))
       // The round may have stopped early at the claim limit, so run the next round soon.
       if (proposals > 0 || this.#availableClaims <= 0) state.nextRoundAtMs = 0
@@ -130,27 +138,61 @@ export class Matchmaker {
    * Returns the tickets for which a running match has a seat. A match gets one write at a time, so some of them wait for
    * a later round. Backfill needs no game server, so it continues while the allocator is failing or full.
    */
-  async #fillMatches(state: QueueState): Promise<ReadonlySet<Offer>> {
-    const { starter, regions, runtime } = this.#deps
-    const { queue, leases } = state
-    const vacancies: Vacancy[] = []
-    let maxPlayers = this.#availableClaims
-    for (const { offer, isClaimed } of leases.values()) {
-      if (!isVacancy(offer) || !offer.freeSeats.some((free) => free > 0)) continue
-      vacancies.push(offer)
-      if (isClaimed) maxPlayers += offer.freeSeats.reduce((sum, free) => sum + free)
-    }
-    if (vacancies.length === 0 || this.#availableClaims <= 0) return new Set()
-
-    const offers = this.waiting(queue.name)
-    const round = backfillRound(offers, vacancies, queue, regions(), runtime.wallNowMs(), maxPlayers)
-    const fills = (await this.#run(round)) ?? []
+  async #fillMatches(state: QueueState, running: readonly Vacancy[]): Promise<ReadonlySet<Offer>> {
+    const fills = await this.#findSeats(state, running, new Set())
     for (const fill of fills) {
       const { vacancy, groups, freeSeats } = fill
-      if (leases.get(offerKey(vacancy))?.isClaimed !== false || this.#availableClaims <= 0) continue
-      this.#claim(state, groups.flat(), () => starter.fill(fill), { ...vacancy, freeSeats })
+      if (state.leases.get(offerKey(vacancy))?.isClaimed !== false || this.#availableClaims <= 0) continue
+      this.#claim(state, groups.flat(), () => this.#deps.starter.fill(fill), { ...vacancy, freeSeats })
     }
     return new Set(fills.flatMap(({ groups }) => groups.flat()))
+  }
+
+  /**
+   * Returns the tickets that wait for a seat in a match that is still starting, instead of starting another match.
+   *
+   * That seat may never be offered, for example if the game server closes backfill at once. Ann, who has the oldest
+   * ticket, would then wait for one starting match after another, while newer players start them. A limit on her wait
+   * alone would make most players wait that long, so the whole queue stops waiting for a while.
+   */
+  async #holdTickets(
+    state: QueueState,
+    starting: readonly Vacancy[],
+    seated: ReadonlySet<Offer>,
+  ): Promise<ReadonlySet<Offer>> {
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    if (nowMs < state.holdsResumeAtMs) return new Set()
+
+    const fills = await this.#findSeats(state, starting, seated)
+    const held = fills.flatMap(({ groups }) => groups.flat())
+    for (const offer of held) {
+      const lease = state.leases.get(offerKey(offer))
+      if (!lease) continue
+      lease.heldAtMs ??= nowMs
+      if (nowMs - lease.heldAtMs >= MAX_HOLD_MS) state.holdsResumeAtMs = nowMs + HOLD_PAUSE_MS
+    }
+    return new Set(held)
+  }
+
+  async #findSeats(
+    { queue, leases }: QueueState,
+    vacancies: readonly Vacancy[],
+    seated: ReadonlySet<Offer>,
+  ): Promise<Fill[]> {
+    const { failedJoins, regions, runtime } = this.#deps
+    if (vacancies.length === 0 || this.#availableClaims <= 0) return []
+
+    // A ticket that only waits for its seat needs no claim.
+    let maxPlayers = this.#availableClaims
+    for (const vacancy of vacancies)
+      if (isProposed(vacancy) || leases.get(offerKey(vacancy))?.isClaimed)
+        maxPlayers += vacancy.freeSeats.reduce((sum, free) => sum + free)
+
+    const offers = this.waiting(queue.name).filter(
+      (offer) => !seated.has(offer) && !failedJoins.isBackingOff(offer),
+    )
+    const round = backfillRound(offers, vacancies, queue, regions(), runtime.wallNowMs(), maxPlayers)
+    return (await this.#run(round)) ?? []
   }
 
   async #startMatches(state: QueueState, reserved: ReadonlySet<Offer>): Promise<number> {
@@ -197,8 +239,10 @@ export class Matchmaker {
     if (offers.some((offer) => state.leases.get(offerKey(offer))?.offer !== offer)) return
     state.lastStartAtMs = this.#deps.runtime.monotonicNowMs()
     const expiresAtMs = state.lastStartAtMs + CLAIM_MEMORY_MS
-    for (const offer of vacancy ? [...offers, vacancy] : offers)
-      state.leases.set(offerKey(offer), { offer, expiresAtMs, isClaimed: true })
+    for (const offer of vacancy ? [...offers, vacancy] : offers) {
+      const key = offerKey(offer)
+      state.leases.set(key, { ...state.leases.get(key), offer, expiresAtMs, isClaimed: true })
+    }
     this.#claimsInFlight += offers.length
     void write().then((match) => {
       this.#claimsInFlight -= offers.length
@@ -222,4 +266,20 @@ export class Matchmaker {
   get #availableClaims(): number {
     return this.#deps.storeLimit.current - this.#claimsInFlight
   }
+}
+
+function initialState(queue: Queue): QueueState {
+  return { queue, leases: new Map(), nextRoundAtMs: 0, lastStartAtMs: 0, holdsResumeAtMs: 0 }
+}
+
+/** Returns the matches that have a free seat. */
+function openMatches({ leases }: QueueState): Record<'running' | 'starting', Vacancy[]> {
+  const running: Vacancy[] = []
+  const starting: Vacancy[] = []
+  for (const { offer } of leases.values()) {
+    if (!isVacancy(offer) || !offer.freeSeats.some((free) => free > 0)) continue
+    if (isProposed(offer)) starting.push(offer)
+    else running.push(offer)
+  }
+  return { running, starting }
 }

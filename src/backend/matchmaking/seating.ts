@@ -14,6 +14,8 @@ export interface Seating {
   readonly match: Match
   /** The tickets to close once their claims are void. */
   readonly rejected: readonly { readonly offer: Offer; readonly reason: string }[]
+  /** The newcomers whom the rules did not seat, whether or not their tickets stay in the queue. */
+  readonly turnedAway: readonly Offer[]
 }
 
 /** Seats all of a group from the queue, or none of it. The vacancy may be stale, so the match is checked again. */
@@ -35,23 +37,28 @@ export function seatGroup(
     const next = rules.join(match, members)
     return { ...seating, match: isRunningWithRules(next) ? { ...next, rejectedJoinCount: undefined } : next }
   } catch (error) {
-    return error instanceof RulesThrottledError ? seating : rejectOrExclude(seating, group, error)
+    if (error instanceof RulesThrottledError)
+      return { ...seating, turnedAway: [...seating.turnedAway, ...group] }
+    return rejectOrExclude(seating, group, error)
   }
 }
 
 /** Backfill stays open, because one bad ticket could otherwise close it in every match. */
-function rejectOrExclude({ match, rejected }: Seating, group: readonly Offer[], error: unknown): Seating {
+function rejectOrExclude(seating: Seating, group: readonly Offer[], error: unknown): Seating {
+  const { match, rejected } = seating
   if (!(error instanceof MatchRejectedError) || !isRunningWithRules(match)) throw error
 
   const { rejectedJoinCount = 0, excludedUserHashes = [] } = match
   // A player whom this match does not take back can still play in another one.
   const isReturn = group.some(({ userId }) => findMember(match, userId))
+  const turnedAway = isReturn ? seating.turnedAway : [...seating.turnedAway, ...group]
   if (error instanceof RulesRejectedError && !isReturn && rejectedJoinCount < MAX_REJECTED_JOINS)
     return {
       match: { ...match, rejectedJoinCount: rejectedJoinCount + 1 },
       rejected: [...rejected, ...group.map((offer) => ({ offer, reason: error.message }))],
+      turnedAway,
     }
 
   const hashes = [...excludedUserHashes, ...group.map(({ userId }) => fnv1a(userId))]
-  return { match: { ...match, excludedUserHashes: hashes.slice(-MAX_EXCLUDED_USERS) }, rejected }
+  return { match: { ...match, excludedUserHashes: hashes.slice(-MAX_EXCLUDED_USERS) }, rejected, turnedAway }
 }

@@ -2,10 +2,12 @@ import type { Queue } from '../queue.ts'
 import type { Offer } from '../ticket.ts'
 import type { Vacancy } from '../../matches/vacancy.ts'
 
+const PROPOSED_PREFIX = 'proposed for '
+
 /** A match that the matcher proposes. It exists only in memory until its tickets are claimed. */
 export interface Proposal {
   readonly teams: readonly (readonly Offer[])[]
-  /** All available regions, sorted by the highest latency of any player. The match starts in the first region. */
+  /** All available regions, from best to worst. The match starts in the first region. */
   readonly regions: readonly string[]
 }
 
@@ -22,7 +24,7 @@ export function proposedVacancy(queue: Queue, { teams, regions }: Proposal): Vac
   const offers = teams.flat()
   const skills = offers.map(({ request }) => request.skill)
   return {
-    matchId: `proposed for ${offers[0]?.userId}`,
+    matchId: PROPOSED_PREFIX + offers[0]?.userId,
     version: 0,
     rosterVersion: 0,
     queue: queue.name,
@@ -33,4 +35,8 @@ export function proposedVacancy(queue: Queue, { teams, regions }: Proposal): Vac
     highestSkill: Math.max(...skills),
     excluded: [],
   }
+}
+
+export function isProposed({ matchId }: Vacancy): boolean {
+  return matchId.startsWith(PROPOSED_PREFIX)
 }

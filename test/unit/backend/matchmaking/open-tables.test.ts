@@ -4,7 +4,7 @@ import { filterForPlayer, readTail } from '#src/backend/matches/log/match-log.ts
 import { currentMembers, departedUserIds, MAX_MEMBERS } from '#src/backend/matches/roster.ts'
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import { toParty } from '#src/backend/matchmaking/ticket.ts'
-import { ALLOCATOR, createCluster, READY } from '#support/backend/match-cluster.ts'
+import { ALLOCATOR, createCluster, host, READY } from '#support/backend/match-cluster.ts'
 import { offer } from '#support/backend/matcher-samples.ts'
 import { directRules } from '#support/direct-rules.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
@@ -160,6 +160,73 @@ it('[TABLE-1] rules that fail at every join do not keep players from starting ma
   const states = await Promise.all(names(300).map(get))
   expect(states.filter(({ status }) => status === 'waiting').length).toBeLessThan(75)
   expect(join.mock.calls.length).toBeLessThan(300)
+})
+
+it.each([
+  { guests: 20, intervalMs: 333 },
+  { guests: 100, intervalMs: 100 },
+])(
+  '[TABLE-1503] $guests guests whose tickets the rules reject do not close an open table',
+  async (attack) => {
+    const rules = directRules({
+      reduce(_state, _event, { players }) {
+        const reject = players.filter(({ data }) => data === 'banned').map(({ userId }) => userId)
+        return reject.length > 0 ? { error: 'That deck is banned.', reject } : { state: 0 }
+      },
+      view: () => null,
+    })
+    const { arrive, countByMatch, put, runtime } = setUp({ rules, minPlayers: 1 }, 10)
+    await arrive(['ann'], 0)
+
+    async function sendRejectedTickets() {
+      for (let count = 0; count < 7_000 / attack.intervalMs; count++) {
+        void put(`guest-${count % attack.guests}`, undefined, { dataJson: '"banned"' })
+        await runtime.sleep(attack.intervalMs)
+      }
+    }
+    await Promise.all([sendRejectedTickets(), arrive(names(5), 1_300)])
+    expect(await countByMatch(['ann', ...names(5)])).toEqual([6])
+  },
+)
+
+describe('while players keep arriving', () => {
+  const STEP_MS = 100
+
+  /** A player arrives every 200 ms for 12 seconds. Returns their median and longest wait for a running match. */
+  async function measureWaits({ connect, put, advance }: ReturnType<typeof setUp>) {
+    const players = names(60).map((userId) => ({ userId, feed: connect(userId), waitedMs: 0 }))
+    const isPlaying = ({ feed }: (typeof players)[number]) =>
+      (feed.latest()?.['match'] as { status: string } | undefined)?.status === 'running'
+
+    for (let step = 0; step < 200; step++) {
+      const newest = players[step / 2]
+      if (newest) void put(newest.userId)
+      await advance(STEP_MS)
+      for (const player of players.slice(0, step / 2 + 1)) if (!isPlaying(player)) player.waitedMs += STEP_MS
+    }
+    const waitsMs = players.map(({ waitedMs }) => waitedMs).sort((a, b) => a - b)
+    return { medianMs: waitsMs[players.length / 2], longestMs: waitsMs.at(-1) }
+  }
+
+  it('[TABLE-1504] a game server that closes backfill at once delays only the first few of them', async () => {
+    const table = setUp({ rules: undefined, allocator: ALLOCATOR })
+    const { faults, runtime, matchOf } = table
+    faults.allocate = async (_url, request) => {
+      await runtime.sleep(4_000)
+      void runtime.sleep(1).then(() => matchOf(request.match_id).backfill(host(request), false))
+      return READY
+    }
+
+    const { medianMs, longestMs } = await measureWaits(table)
+    expect(medianMs).toBeLessThan(5_000)
+    expect(longestMs).toBeLessThan(11_000)
+  })
+
+  it('[TABLE-1504] the oldest tickets get the seats of running matches, and do not wait for starting ones', async () => {
+    const table = setUp({ rules: undefined, allocator: ALLOCATOR })
+    table.faults.allocate = () => table.runtime.sleep(500).then(() => READY)
+    expect((await measureWaits(table)).longestMs).toBeLessThan(4_000)
+  })
 })
 
 describe('with rejoin', () => {
