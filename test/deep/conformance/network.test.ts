@@ -1,4 +1,5 @@
 // Faults in the network between one player and healthy servers.
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -43,6 +44,26 @@ scenario('[CLIENT-1] Nearest region: starts the session there', async ({ cleanup
   expect(await game.call('start', { user_id: unique })).toMatchObject({ region: 'us' })
   await game.event('connection')
   expect(network.sockets()[0]).toMatchObject({ server: SERVERS.us })
+})
+
+scenario('[CLIENT-1501] Distant region: is in a ticket right after connecting', async ({ cleanup, join }) => {
+  // On a busy machine, the wait for us can time out, but a client that does not wait fails every time.
+  await eventually('the match starts in us', async () => {
+    const network = await cluster.openNetwork(cleanup)
+    network.delay(110, SERVERS.us)
+    // This opponent prefers us, which ranks last unless the player's ticket has it too.
+    const request = { queue: 'duel', pool: randomUUID() }
+    await fetch(`${cluster.url}/game/players/${randomUUID()}/ticket`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ ...request, latencies_ms: { eu: 50_000, us: 1 } }),
+    })
+
+    const player = await join(network.url)
+    const { match_id: matchId } = await player.call('play', request)
+    const { region } = await cluster.get(`matches/${matchId}`)
+    return region === 'us'
+  })
 })
 
 scenario('[SITE-30] Dead first address: refuses connections', async (context) => {

@@ -16,6 +16,8 @@ import {
   startServing,
   status,
 } from '#support/browser/generated-game.ts'
+import { takeScreenshots } from '#support/browser/screenshots.ts'
+import { openDistantNetworks } from '#support/e2e/distant-networks.ts'
 import { eventually } from '#support/eventually.ts'
 import { freePorts } from '#support/ports.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
@@ -65,15 +67,33 @@ it('[GAME-620] an installed package creates the same project, with a key of its 
   expect(ignored.trim().split('\n')).toEqual(secrets)
 })
 
-it('[CLI-871] npm run cluster keeps a match running while the console kills a region', async () => {
+async function startCluster(cleanup: AsyncDisposableStack) {
   const port = await freePorts(3)
   const url = `http://localhost:${port}`
-  await using cleanup = new AsyncDisposableStack()
   cleanup.use(await startServing(`npm run cluster -- --port ${port}`, game, url))
   await eventually('both regions have joined', async () => {
     const { regions } = (await (await fetch(`${url}/game/regions`)).json()) as { regions: unknown[] }
     return regions.length === 2
   })
+  return { port, url }
+}
+
+it('[CLIENT-1501] visitors in different regions play each other', async () => {
+  await using cleanup = new AsyncDisposableStack()
+  using networks = await openDistantNetworks((await startCluster(cleanup)).port)
+  const [ann, bob] = await Promise.all([newPage(), newPage()])
+  await Promise.all([ann.goto(networks.europeUrl), bob.goto(networks.americaUrl)])
+
+  const [first, second] = await inTurnOrder(ann, bob)
+  await drop(first, 4)
+  await drop(second, 3)
+  await discs(first).nth(1).waitFor()
+  await takeScreenshots([ann, bob], 'starter-distant')
+})
+
+it('[CLI-871] npm run cluster keeps a match running while the console kills a region', async () => {
+  await using cleanup = new AsyncDisposableStack()
+  const { port, url } = await startCluster(cleanup)
 
   const [first, second] = await openTwoTabs(await newPage(), url)
   await drop(first, 1)

@@ -84,6 +84,8 @@ export class FaultyProxy {
   readonly moves: ProxiedMove[] = []
   /** While true, new connections get a 502, as they do from a load balancer whose servers are down. */
   isBadGateway = false
+  /** A new connection carries no data for this many round trips of the delay. TCP and TLS together take two. */
+  handshakeRoundTrips = 0
 
   private constructor(port: number, target: number) {
     this.#port = port
@@ -261,7 +263,8 @@ export class FaultyProxy {
 
   #forward(from: Socket, to: Socket, index: number, change: (data: Buffer) => Buffer): void {
     this.#sockets.add(from)
-    let before = Promise.resolve()
+    const handshakeMs = this.handshakeRoundTrips * 2 * (this.#delaysMs[index] ?? 0)
+    let before = handshakeMs > 0 ? sleep(handshakeMs, undefined, { ref: false }) : Promise.resolve()
     from.on('data', (data: Buffer) => {
       const isMessage = data[0] === TEXT_FRAME
       if (isMessage && data.includes('{"type":"pong"}')) this.pongs += 1

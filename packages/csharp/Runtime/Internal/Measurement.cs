@@ -41,12 +41,13 @@ namespace Gamemesh.Internal
             {
                 if (_measured.Add(server))
                 {
-                    Measure(server);
+                    server.Measurement =
+                        Time.WaitAsync(MeasureAsync(server), Servers.MaxMeasurementWaitMs);
                 }
             }
         }
 
-        private async void Measure(Server server)
+        private async Task MeasureAsync(Server server)
         {
             _inFlight++;
             try

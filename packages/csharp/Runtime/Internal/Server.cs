@@ -33,6 +33,9 @@ namespace Gamemesh.Internal
         /// <summary>Zero until it has been measured.</summary>
         public double LatencyMs { get; set; }
 
+        /// <summary>Completes when the last measurement has finished, or is overdue.</summary>
+        public Task Measurement { get; set; } = Task.CompletedTask;
+
         public double ConfirmedAtMs { get; set; } = Never;
         public double FailedAtMs { get; private set; } = Never;
         public bool IsMeasuredRegion => Region != null && LatencyMs > 0;

@@ -148,14 +148,14 @@ namespace Gamemesh.Internal
 
         /// <summary>
         /// Keeps the lower of two new samples, because one delayed response could keep a player out
-        /// of every match.
+        /// of every match. Right after connecting, this first waits for the distant regions, which
+        /// are still being measured. A ticket without them could not match a distant player until
+        /// it widens.
         /// </summary>
         public Task ConfirmLatenciesAsync()
         {
-            var outdated = _servers
-                .Where(server => server.IsMeasuredRegion && !server.HasFailed)
-                .Where(server => Time.NowMs - server.ConfirmedAtMs >= MemoryMs);
-            var confirmations = Task.WhenAll(outdated.Select(ConfirmLatencyAsync));
+            var healthy = _servers.Where(server => server.Region != null && !server.HasFailed);
+            var confirmations = Task.WhenAll(healthy.Select(ConfirmLatencyAsync));
             return Time.WaitAsync(confirmations, MaxMeasurementWaitMs);
         }
 
@@ -257,6 +257,13 @@ namespace Gamemesh.Internal
 
         private async Task ConfirmLatencyAsync(Server server)
         {
+            await server.Measurement;
+            var isConfirmed = Time.NowMs - server.ConfirmedAtMs < MemoryMs;
+            if (!server.IsMeasuredRegion || server.HasFailed || isConfirmed)
+            {
+                return;
+            }
+
             server.ConfirmedAtMs = Time.NowMs;
             var firstMs = await RoundTripMsAsync(server);
             var secondMs = await RoundTripMsAsync(server);

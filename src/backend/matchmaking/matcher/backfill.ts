@@ -3,7 +3,7 @@ import { chooseTeam } from '../../matches/roster.ts'
 import type { Queue } from '../queue.ts'
 import type { Offer } from '../ticket.ts'
 import type { Vacancy } from '../../matches/vacancy.ts'
-import { acceptableLatencyMs, currentLimit, type Group, toGroups } from './groups.ts'
+import { acceptsRegion, currentLimit, type Group, latencyLimit, toGroups } from './groups.ts'
 import { forEach, type Pausable, sortBy } from './pausable.ts'
 import type { Fill } from './proposal.ts'
 
@@ -75,11 +75,11 @@ function* indexVacancies(
 
 /** Seats the group in the nearest acceptable region that has a suitable match, and returns that match. */
 function seatGroup(group: Group, lists: readonly OpenMatch[][], queue: Queue): OpenMatch | undefined {
-  const limitMs = acceptableLatencyMs(group, currentLimit(queue.latencyMs, group, queue))
+  const accepts = acceptsRegion(group, latencyLimit(group, queue))
   const skillWindow = currentLimit(queue.skill, group, queue)
   const nearestFirst = lists
     .map((list, region) => ({ list, ms: group.latenciesMs[region] ?? Infinity }))
-    .filter(({ ms }) => ms <= limitMs)
+    .filter((_candidate, region) => accepts(region))
     .sort((a, b) => a.ms - b.ms)
   for (const { list } of nearestFirst)
     for (const match of closestInSkill(list, group.skill)) {

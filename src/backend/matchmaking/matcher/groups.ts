@@ -18,8 +18,15 @@ export interface Group {
   readonly poolId: number
   readonly skill: number
   readonly waitedMs: number
-  /** One latency for each available region, in the order of the round's regions. */
+  /** The members' highest latency to each available region, in the order of the round's regions. */
   readonly latenciesMs: readonly number[]
+  /** The same, but without the members who did not measure the region. */
+  readonly measuredMs: readonly number[]
+}
+
+export interface LatencyLimit {
+  readonly ms: number
+  readonly allowsUnmeasured: boolean
 }
 
 /** Groups the offers by party. Omits incomplete parties, and pools that have too few players for a match. */
@@ -67,6 +74,7 @@ export function toGroup(
   // A party's wait starts when its last member joins, so that a new player cannot gain priority from another member's
   // longer wait.
   const createdAtMs = offers.reduce((latest, offer) => Math.max(latest, offer.createdAtMs), -Infinity)
+  const players = offers.map((offer) => playerLatencies(offer, queue, regions))
   return {
     id,
     offers,
@@ -74,7 +82,8 @@ export function toGroup(
     poolId,
     skill: offers.reduce((sum, { request }) => sum + request.skill, 0) / offers.length,
     waitedMs: Math.max(0, nowMs - createdAtMs),
-    latenciesMs: offers.map((offer) => playerLatencies(offer, queue, regions)).reduce(highestLatencies),
+    latenciesMs: players.reduce(highestLatencies),
+    measuredMs: players.map(withoutUnmeasured).reduce(highestLatencies),
   }
 }
 
@@ -97,9 +106,22 @@ export function currentLimit([from, to]: WideningLimit, { waitedMs }: Group, { w
   return waitedMs >= widenMs ? to : from + ((to - from) * waitedMs) / widenMs
 }
 
-/** A group can always play in its nearest region, even if the latency exceeds the limit. */
-export function acceptableLatencyMs({ latenciesMs }: Group, limitMs: number): number {
-  return Math.max(limitMs, Math.min(...latenciesMs))
+/**
+ * Ann's ticket may have a latency only for `eu`, and Bob's only for `us`, because the other region responded too late.
+ * They would never meet, so a ticket that has widened also accepts the regions that it did not measure.
+ */
+export function latencyLimit(group: Group, queue: Queue): LatencyLimit {
+  return {
+    ms: currentLimit(queue.latencyMs, group, queue),
+    allowsUnmeasured: group.waitedMs >= queue.widenMs,
+  }
+}
+
+/** Returns a check for a region's index. A group always accepts its nearest region, even if that exceeds the limit. */
+export function acceptsRegion(group: Group, limit: LatencyLimit): (region: number) => boolean {
+  const maxMs = Math.max(limit.ms, Math.min(...group.latenciesMs))
+  const latenciesMs = limit.allowsUnmeasured ? group.measuredMs : group.latenciesMs
+  return (region) => (latenciesMs[region] ?? Infinity) <= maxMs
 }
 
 /** Sorts the regions by the highest latency of any group, lowest first. */
@@ -114,6 +136,10 @@ export function rankRegions(groups: readonly Group[], regions: readonly string[]
     .map((name, region) => ({ name, region, ms: worstMs(region) }))
     .sort((a, b) => a.ms - b.ms || totalMs(a.region) - totalMs(b.region))
     .map(({ name }) => name)
+}
+
+function withoutUnmeasured(latenciesMs: readonly number[]): readonly number[] {
+  return latenciesMs.map((ms) => (ms === UNMEASURED_MS ? 0 : ms))
 }
 
 /** Returns the higher of the two latencies for each region. */

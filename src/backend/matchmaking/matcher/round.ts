@@ -1,6 +1,14 @@
 import type { Queue } from '../queue.ts'
 import type { Offer } from '../ticket.ts'
-import { currentLimit, type Group, rankRegions, toGroups } from './groups.ts'
+import {
+  acceptsRegion,
+  currentLimit,
+  type Group,
+  type LatencyLimit,
+  latencyLimit,
+  rankRegions,
+  toGroups,
+} from './groups.ts'
 import { largestFirst, Lineup } from './lineup.ts'
 import { forEach, type Pausable, sortBy } from './pausable.ts'
 import type { Proposal } from './proposal.ts'
@@ -39,12 +47,12 @@ export function* matchRound(
 
   // The first pass requires a full match and applies the initial latency limit, so that players get a nearby region
   // when possible.
-  const [initialMs] = queue.latencyMs
+  const initialLimit = { ms: queue.latencyMs[0], allowsUnmeasured: false }
   const minPlayers = queue.teams * queue.teamSize
-  const nearby = yield* runPass(round, { ...queue, latencyMs: [initialMs, initialMs], minPlayers })
+  const nearby = yield* runPass(round, { ...queue, minPlayers }, () => initialLimit)
   // Run the second pass even if the first pass found enough matches. Otherwise, a backlog of low-latency matches would
   // starve older tickets that need wider limits.
-  const others = yield* runPass(round, queue)
+  const others = yield* runPass(round, queue, (group) => latencyLimit(group, queue))
 
   const lineups = yield* sortBy(nearby.concat(others), (lineup) => -lineup.anchor.waitedMs)
   const proposals: Proposal[] = []
@@ -52,17 +60,21 @@ export function* matchRound(
   for (const lineup of lineups) {
     players += lineup.players
     if (players > maxPlayers) break
-    proposals.push(toProposal(lineup, regions))
+    proposals.push(toProposal(lineup, queue, regions))
     yield
   }
   return proposals
 }
 
 /** Tries to build a match around each unmatched group, oldest first. */
-function* runPass({ byAge, bySkill, isMatched, maxPlayers }: Round, queue: Queue): Pausable<Lineup[]> {
+function* runPass(
+  { byAge, bySkill, isMatched, maxPlayers }: Round,
+  queue: Queue,
+  limitOf: (group: Group) => LatencyLimit,
+): Pausable<Lineup[]> {
   const index = new SkillIndex(bySkill.length)
   yield* forEach(bySkill, (group) => {
-    if (!isMatched[group.id]) index.add(group, currentLimit(queue.latencyMs, group, queue))
+    if (!isMatched[group.id]) index.add(group, limitOf(group))
   })
   const lineups: Lineup[] = []
   let players = 0
@@ -123,9 +135,14 @@ function searchRegion(entry: Entry, queue: Queue): Lineup {
   return packed.players > nearest.players ? packed : nearest
 }
 
-function toProposal(lineup: Lineup, regions: readonly string[]): Proposal {
+function toProposal(lineup: Lineup, queue: Queue, regions: readonly string[]): Proposal {
+  // An unmeasured region ranks last, but still ahead of a region that a player has measured as too distant.
+  const widestLimit = { ms: queue.latencyMs[1], allowsUnmeasured: true }
+  const checks = lineup.groups.map((group) => acceptsRegion(group, widestLimit))
+  const tooDistant = new Set(regions.filter((_name, region) => !checks.every((accepts) => accepts(region))))
+  const ranked = rankRegions(lineup.groups, regions)
   return {
     teams: lineup.balancedTeams().map((team) => team.flatMap(({ offers }) => offers)),
-    regions: rankRegions(lineup.groups, regions),
+    regions: ranked.sort((a, b) => Number(tooDistant.has(a)) - Number(tooDistant.has(b))),
   }
 }

@@ -1,4 +1,4 @@
-import { acceptableLatencyMs, type Group } from './groups.ts'
+import { acceptsRegion, type Group, type LatencyLimit } from './groups.ts'
 
 /** A group's position in the list for one region. */
 export interface Entry {
@@ -23,13 +23,13 @@ export class SkillIndex {
   }
 
   /** Groups must be added in ascending order of skill, and all groups must be added before any group is removed. */
-  add(group: Group, latencyLimitMs: number): void {
+  add(group: Group, limit: LatencyLimit): void {
     const tails = this.#tails.get(group.poolId) ?? []
     this.#tails.set(group.poolId, tails)
-    const limitMs = acceptableLatencyMs(group, latencyLimitMs)
+    const accepts = acceptsRegion(group, limit)
     const entries: Entry[] = []
-    group.latenciesMs.forEach((ms, region) => {
-      if (ms > limitMs) return
+    group.latenciesMs.forEach((_ms, region) => {
+      if (!accepts(region)) return
       const entry: Entry = { group, region, lower: tails[region], higher: undefined }
       if (entry.lower) entry.lower.higher = entry
       tails[region] = entry

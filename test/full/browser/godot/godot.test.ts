@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect } from '@jest/globals'
 import type { Page } from 'playwright-core'
 import { openBrowser } from '#support/browser/browser.ts'
 import { drop, shell, status } from '#support/browser/generated-game.ts'
+import { openDistantNetworks } from '#support/e2e/distant-networks.ts'
 import { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
 import { eventually } from '#support/eventually.ts'
@@ -129,6 +130,18 @@ it('[GAME-2] Godot finishes a game against a browser although its server freezes
 
   await eventually('the server resumes', async () => (await fetch(`${server}/ready`)).ok)
   columns.push(...(await playRound(godot, page, 2)))
+
+  await expectGodotWins(godot, page, columns)
+})
+
+it('[GAME-1502] Godot meets a browser that is in another region', async () => {
+  await using cluster = await startCluster(starter)
+  using networks = await openDistantNetworks(Number(new URL(cluster.url).port))
+  await using browser = await openBrowser()
+  await using godot = runScene(networks.europeUrl)
+  const page = await browser.newPage()
+  const columns = await joinMatch(page, networks.americaUrl)
+  for (const round of [0, 1, 2]) columns.push(...(await playRound(godot, page, round)))
 
   await expectGodotWins(godot, page, columns)
 })

@@ -21,6 +21,13 @@ it.each([
   expect(fill([offer('ann', options)], [vacancy('m')])).toEqual(isSeated ? { m: ['ann'] } : {})
 })
 
+it('[MATCH-1500] uses a match in an unmeasured region last, and only for a ticket that has widened', () => {
+  const ann = (waitedMs: number) => [offer('ann', { latenciesMs: { us: 150 }, waitedMs })]
+  expect(fill(ann(29_999), [vacancy('eu')])).toEqual({})
+  expect(fill(ann(30_000), [vacancy('eu')])).toEqual({ eu: ['ann'] })
+  expect(fill(ann(30_000), [vacancy('eu'), vacancy('us', { regions: ['us'] })])).toEqual({ us: ['ann'] })
+})
+
 it('[LOBBY-6] gives the oldest tickets the nearest matches with the closest skill', () => {
   const latenciesMs = { eu: 10, us: 40 }
   const offers = ['new', 'old', 'oldest'].map((userId, index) =>

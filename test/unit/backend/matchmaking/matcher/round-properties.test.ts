@@ -58,9 +58,14 @@ function checkMatch({ teams, regions: ranked }: Proposal, { queue, regions, part
         Object.keys(latenciesMs).length === 0 ? 0 : (latenciesMs[region] ?? Infinity),
       ),
     )
-  const accepts = (members: readonly Offer[], region: string) =>
-    worstMs(members, region) <= limit(queue.latencyMs, waitedMs(members)) + 1e-9 ||
-    regions.every((other) => worstMs(members, region) <= worstMs(members, other))
+  const measuredMs = (members: readonly Offer[], region: string) =>
+    Math.max(...members.map(({ request }) => request.latenciesMs[region] ?? 0))
+  const accepts = (members: readonly Offer[], region: string, afterMs = waitedMs(members)) => {
+    const ms = afterMs >= queue.widenMs ? measuredMs(members, region) : worstMs(members, region)
+    return (
+      ms <= limit(queue.latencyMs, afterMs) + 1e-9 || regions.every((other) => ms <= worstMs(members, other))
+    )
+  }
 
   assert.equal(new Set(players.map(({ request }) => request.pool)).size, 1, 'one pool')
   assert(teams.length >= Math.min(queue.teams, 2) && teams.length <= queue.teams, 'number of teams')
@@ -84,15 +89,19 @@ function checkMatch({ teams, regions: ranked }: Proposal, { queue, regions, part
     'latency limit',
   )
   assert.deepEqual(ranked.toSorted(), regions.toSorted())
-  const latencies = ranked.map((region) => worstMs(players, region))
-  assert(
-    latencies.every((ms, index) => ms >= (latencies[index - 1] ?? 0)),
-    'order of regions',
-  )
+  const near = ranked.filter((region) => included.every((members) => accepts(members, region, Infinity)))
+  assert.deepEqual(ranked.slice(0, near.length), near, 'regions that are too distant come last')
+  for (const part of [near, ranked.slice(near.length)]) {
+    const latencies = part.map((region) => worstMs(players, region))
+    assert(
+      latencies.every((ms, index) => ms >= (latencies[index - 1] ?? 0)),
+      'order of regions',
+    )
+  }
 }
 
 describe('rounds over random queues', () => {
-  it('[MATCH-22, MATCH-23, MATCH-24] satisfy every matching rule and are deterministic', () => {
+  it('[MATCH-22, MATCH-23, MATCH-24, MATCH-1500] satisfy every matching rule and are deterministic', () => {
     let matchCount = 0
     for (let seed = 1; seed <= SEEDS; seed++) {
       const scenario = randomScenario(seed)

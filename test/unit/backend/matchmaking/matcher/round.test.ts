@@ -140,7 +140,43 @@ describe('region selection', () => {
   it('[MATCH-24] allows any region if no latencies are reported, but ranks unmeasured regions last', () => {
     expect(regionsFor({}, { eu: 30, us: 20 })).toEqual(['us', 'eu', 'asia'])
     expect(regionsFor({ offline: 5 }, { eu: 30, us: 20 })).toEqual(['us', 'eu', 'asia'])
-    expect(regionsFor({ eu: 20 }, { us: 20 })).toBeUndefined()
+  })
+
+  it('[MATCH-1500] accepts an unmeasured region only for a ticket that has widened', () => {
+    const withWait = (waitedMs: number) => [
+      offer('a', { latenciesMs: { eu: 20 }, waitedMs }),
+      offer('b', { latenciesMs: { us: 20 } }),
+    ]
+    expect(matches(withWait(29_999), DUEL)).toEqual([])
+    expect(matches(withWait(30_000), DUEL)).toEqual(['a vs b'])
+    expect(regionsFor({ eu: 20 }, { us: 20 })?.at(-1)).toBe('asia')
+  })
+
+  it('[MATCH-1500] prefers an opponent and a region that need no unmeasured latency', () => {
+    const offers = [
+      offer('berlin', { latenciesMs: { eu: 20 }, waitedMs: 31_000 }),
+      offer('boston', { latenciesMs: { us: 20 }, waitedMs: 30_000 }),
+      offer('paris', { latenciesMs: { eu: 20 }, skill: 1900 }),
+    ]
+    expect(matches(offers, DUEL)).toEqual(['berlin vs paris'])
+    expect(regionsFor({ eu: 20 }, { eu: 150, us: 20 })?.[0]).toBe('eu')
+  })
+
+  it('[MATCH-1500] never starts a match in a region that a player measured as too distant', () => {
+    expect(regionsFor({ eu: 20 }, { asia: 300, eu: 200, us: 20 })?.[0]).toBe('us')
+    expect(regionsFor({ asia: 300, eu: 20, us: 200 }, { eu: 200, us: 20 })).toBeUndefined()
+  })
+
+  it('[MATCH-1500] keeps the measured latency of one party member if another has not measured the region', () => {
+    const withLatency = (us: number) => [
+      ...party({
+        a: { latenciesMs: { eu: 20, us }, waitedMs: 30_000 },
+        b: { latenciesMs: { eu: 20 }, waitedMs: 30_000 },
+      }),
+      ...party({ c: { latenciesMs: { us: 20 } }, d: { latenciesMs: { us: 20 } } }),
+    ]
+    expect(matches(withLatency(150), DOUBLES)).toEqual(['a+b vs c+d'])
+    expect(matches(withLatency(200), DOUBLES)).toEqual([])
   })
 
   it('[MATCH-24] supports a region that is named after an Object property', () => {
