@@ -13,6 +13,8 @@ const RENEW_INTERVAL_MS = 60_000
 /** A shorter gap between two renewals is not downtime. */
 const MAX_GAP_MS = 5 * 60_000
 const MIN_RETRY_MS = 1_000
+/** Much shorter than the 20 seconds for which servers confirm a jump of the cluster's time. */
+const CHECK_INTERVAL_MS = 5_000
 
 export interface DowntimeRow extends Versioned {
   /** The wall time of the last renewal by any server. */
@@ -56,6 +58,11 @@ export class Downtime {
     this.#servingSinceMs = runtime.monotonicNowMs()
     const intervalMs = () => jittered(runtime.random('downtime'), RENEW_INTERVAL_MS, 0.25)
     void every(runtime, background.stopped, () => this.renew(), intervalMs)
+
+    // If the time jumps away and back between two renewals, this server's copy looks current again, although the other
+    // servers have changed the total meanwhile. A server must therefore notice each jump, even while it has no match.
+    const checkIntervalMs = () => jittered(runtime.random('downtime-checks'), CHECK_INTERVAL_MS, 0.25)
+    void every(runtime, background.stopped, () => this.ensureCurrent(), checkIntervalMs)
   }
 
   /** Returns false if `totalMs` may lack a gap. It then starts a renewal, so that a later call can succeed. */
