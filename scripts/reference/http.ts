@@ -201,6 +201,7 @@ function typeName(schema: Schema): string {
   }
   if (anyOf) return anyOf.map(typeName).join(' or ')
   if (items) return `array of ${typeName(items)}`
+  if (rest.const === '') return code('""')
   if (rest.enum || 'const' in rest) return (rest.enum ?? [rest.const]).map(String).map(code).join(', ')
   if (maximum !== undefined && maximum <= MAX_SHOWN_BOUND) return `${type} (${minimum} to ${maximum})`
   return format ?? (maxLength === undefined || schema.$ref ? type : `${type} (up to ${maxLength} characters)`)

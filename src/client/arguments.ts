@@ -65,7 +65,7 @@ export function checkToken(token: unknown): string {
 
 export function checkStart(userId: unknown, region: unknown): void {
   checkUserId(userId, 'userId')
-  check(region === undefined || isRegion(region), 'region', 'be 1 to 32 characters: a-z, 0-9 or -')
+  check((region ?? '') === '' || isRegion(region), 'region', 'be 1 to 32 characters: a-z, 0-9 or -')
 }
 
 export function checkMatchId(matchId: unknown): void {

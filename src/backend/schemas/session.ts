@@ -212,7 +212,11 @@ export const liveHeaders = z.object({
 export const startRequest = z
   .object({
     user_id: userId,
-    region: regionName.optional().meta({ description: 'The player’s preferred region.' }),
+    // Go and C# clients send an empty string or null for a field that is not set.
+    region: z
+      .union([regionName, z.literal(''), z.null()], 'must be a string')
+      .optional()
+      .meta({ description: 'The player’s preferred region. An empty string or null means no preference.' }),
     latencies_ms: latencies.optional(),
     location: location
       .optional()
@@ -225,11 +229,11 @@ export function toStartRequest(
   body: z.output<typeof startRequest>,
 ): Omit<PlacedStartRequest, 'sessionId' | 'idFrom' | 'mayRepeat'> {
   // Only placement needs the player's latencies and location, so regional servers do not receive them.
-  const { latencies_ms: latenciesMs, location: playerLocation, ...forwardedBody } = body
+  const { region, latencies_ms: latenciesMs, location: playerLocation, ...forwardedBody } = body
   return {
     userId: body.user_id,
-    forwardedBody,
-    ...(body.region !== undefined && { preferredRegion: body.region }),
+    forwardedBody: { ...forwardedBody, ...(region && { region }) },
+    ...(region && { preferredRegion: region }),
     ...(latenciesMs && { latenciesMs: new Map(Object.entries(latenciesMs)) }),
     ...(playerLocation && { location: playerLocation }),
   }

@@ -44,6 +44,16 @@ describe('POST /game/start', () => {
     expect(body.status).toBe('exited')
   })
 
+  it.each(['', null])(
+    '[PLC-1560] treats the region %j as no preference, and does not forward it',
+    async (region) => {
+      expect((await post(main.app, '/game/start', { user_id: 'u', region })).status).toBe(201)
+      const [call] = main.fakes.starts
+      expect(call?.request).not.toHaveProperty('preferredRegion')
+      expect(JSON.stringify(call?.request.forwardedBody)).toBe('{"user_id":"u"}')
+    },
+  )
+
   it('forwards the preferred region and drops unknown fields', async () => {
     await post(main.app, '/game/start', {
       user_id: 'u',
@@ -202,7 +212,7 @@ describe('POST /game/start', () => {
     ['a line break in user_id', { user_id: 'a\nb' }],
     ['half a surrogate pair in user_id', { user_id: 'a\ud800b' }],
     ['an uppercase region', { user_id: 'u', region: 'EU' }],
-    ['an empty region', { user_id: 'u', region: '' }],
+    ['a blank region', { user_id: 'u', region: ' ' }],
     ['a region of 33 characters', { user_id: 'u', region: 'x'.repeat(33) }],
     ['a region that is not a string', { user_id: 'u', region: {} }],
     ['user_id only on the prototype', JSON.parse('{"__proto__":{"user_id":"u"}}')],
