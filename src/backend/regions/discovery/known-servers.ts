@@ -54,7 +54,7 @@ export class KnownServers {
   /** Records a registration or a heartbeat. Both have the same format, and both replace the server's descriptor. */
   register(registration: RegionRegistration): RegionInstance {
     const descriptor: ServerDescriptor = { ...registration, role: 'regional' }
-    const { region, instance, isAuthenticated } = descriptor
+    const { region, instance, baseUrl, isAuthenticated } = descriptor
     if (this.#reservedRegions.includes(region)) {
       throw new RegistrationRejectedError(
         'region_name_reserved',
@@ -62,23 +62,28 @@ export class KnownServers {
       )
     }
     this.#removeExpired()
-    const sameInstanceEntries = [...this.#entries].filter(([, knownEntry]) =>
-      isSameInstance(knownEntry.descriptor, descriptor),
-    )
-    if (
-      !isAuthenticated &&
-      sameInstanceEntries.some(([, knownEntry]) => this.#isAuthenticatedAndRunning(knownEntry))
-    ) {
-      throw new RegistrationRejectedError(
-        'forbidden',
-        `an authenticated server is already registered as "${instance}" in region "${region}"; use a token from \`gamemesh token\` or a different instance name`,
+    if (!isAuthenticated) {
+      const running = [...this.#entries.values()].filter(
+        (entry) => entry.descriptor.region === region && this.#isAuthenticatedAndRunning(entry),
       )
+      // Someone has registered a server by hand, although it registers itself. That succeeds, but it does not count as
+      // a heartbeat, because a stranger could then keep a dead server available.
+      const sameUrl = running.find((entry) => entry.descriptor.baseUrl === baseUrl)
+      if (sameUrl) return this.#toInstance(sameUrl)
+      const sameInstance = running.find((entry) => entry.descriptor.instance === instance)
+      if (sameInstance) {
+        throw new RegistrationRejectedError(
+          'forbidden',
+          `an authenticated server at ${sameInstance.descriptor.baseUrl} is already registered as "${instance}" in region "${region}"; use a token from \`gamemesh token\` or a different instance name`,
+        )
+      }
     }
     const key = serverKey(descriptor)
     // The server may have restarted at a new address, so remove old entries with the same instance name. Keep the
     // entries of mesh members, because several running members may share an instance name.
-    const replacedEntries = sameInstanceEntries.filter(
-      ([other, { state }]) => other !== key && state !== 'member',
+    const replacedEntries = [...this.#entries].filter(
+      ([other, entry]) =>
+        other !== key && entry.state !== 'member' && isSameInstance(entry.descriptor, descriptor),
     )
     for (const [other] of replacedEntries) this.#removeEntry(other)
     const knownEntry = this.#entries.get(key)

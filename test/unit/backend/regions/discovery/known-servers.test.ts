@@ -113,6 +113,21 @@ describe('the list of known servers', () => {
     expect(servers.list()[0]?.baseUrl).toBe('http://stranger')
   })
 
+  it.each(['default', 'other'])(
+    "[REG-1560] accepts an unauthenticated registration of a running server's URL as instance %s, and changes nothing",
+    async (instance) => {
+      const { servers, advance } = newServers()
+      servers.register(registration('eu', { capacity: 70 }))
+      await advance(2 * INTERVAL_MS)
+      const before = servers.list()
+      servers.register(registration('eu', { instance, draining: true, isAuthenticated: false }))
+      expect(servers.list()).toEqual(before)
+
+      await advance(INTERVAL_MS)
+      expect(servers.list()).toMatchObject([{ liveness: 'unavailable' }])
+    },
+  )
+
   it('[ACC-11] evicts an unauthenticated server to make room when it is full', () => {
     const { servers } = newServers()
     const unauthenticated = (index: number) => registration(`r${index}`, { isAuthenticated: false })
@@ -185,7 +200,11 @@ describe('the list of known servers', () => {
     const { servers } = newServers()
     servers.updateMember('eu:1', descriptor('eu'))
     const unauthenticated = registration('eu', { isAuthenticated: false, capacity: 0 })
-    expect(() => servers.register(unauthenticated)).toThrow(RegistrationRejectedError)
+    servers.register(unauthenticated)
+    expect(() => servers.register({ ...unauthenticated, baseUrl: 'http://stranger' })).toThrow(
+      RegistrationRejectedError,
+    )
+    expect(servers.list()).toMatchObject([registration('eu')])
     expect(servers.list()[0]).not.toHaveProperty('capacity')
   })
 
