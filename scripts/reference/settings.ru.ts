@@ -154,7 +154,7 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   CASSANDRA_USERNAME: { description: 'Имя пользователя, если Cassandra его требует' },
   CASSANDRA_PASSWORD: { description: 'Пароль для CASSANDRA_USERNAME. Не записывается в логи' },
   CASSANDRA_CONSISTENCY: {
-    description: `Согласованность чтения и записи: ${CONSISTENCIES.join(', ')}. Уровни ниже \`LOCAL_QUORUM\` применяются только к поиску сессии по ID. Запись всегда использует как минимум \`LOCAL_QUORUM\`, чтобы подтверждённые сессии не терялись`,
+    description: `Согласованность чтения и записи: ${CONSISTENCIES.join(', ')}. Уровни ниже \`LOCAL_QUORUM\` применяются только к поиску сессии по ID. Запись всегда использует как минимум \`LOCAL_QUORUM\`, чтобы подтверждённые сессии не терялись. Сервер не запускается, если уровень недостижим даже при всех работающих узлах: для \`TWO\` и \`THREE\` нужно столько же реплик, а для \`EACH_QUORUM\` — \`NetworkTopologyStrategy\``,
   },
   CASSANDRA_TIMEOUT_SECONDS: { description: 'Тайм-аут одного запроса' },
   CASSANDRA_LOCAL_DC: {

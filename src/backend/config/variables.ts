@@ -211,7 +211,7 @@ const cassandra = {
   }),
   CASSANDRA_CONSISTENCY: oneOf(CONSISTENCIES)({
     default: 'QUORUM',
-    desc: `Consistency level for reads and writes: ${CONSISTENCIES.join(', ')}. Levels below \`LOCAL_QUORUM\` apply only to lookups by session ID. Writes always use at least \`LOCAL_QUORUM\`, so that an acknowledged session is never lost.`,
+    desc: `Consistency level for reads and writes: ${CONSISTENCIES.join(', ')}. Levels below \`LOCAL_QUORUM\` apply only to lookups by session ID. Writes always use at least \`LOCAL_QUORUM\`, so that an acknowledged session is never lost. A server does not start if the keyspace cannot meet the level with every node up: \`TWO\` and \`THREE\` need that many replicas, and \`EACH_QUORUM\` needs \`NetworkTopologyStrategy\`.`,
   }),
   CASSANDRA_TIMEOUT_SECONDS: timeout({ default: 5, desc: 'Time limit for one query.' }),
   CASSANDRA_LOCAL_DC: str({

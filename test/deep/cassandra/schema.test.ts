@@ -222,9 +222,15 @@ describe('replication', () => {
   })
 
   it('[CAS-2] is quoted in the error if Cassandra rejects it', async () => {
+    const replication = { class: 'UnknownStrategy', replication_factor: 1 }
+    const opening = keyspace.open({ keyspace: `${keyspace.name}_n`, replication })
+    await expect(opening).rejects.toThrow(/UnknownStrategy.*check CASSANDRA_REPLICATION/)
+  })
+
+  it('[CAS-2] is quoted in the error if it names only an unknown data center', async () => {
     const replication = { class: 'NetworkTopologyStrategy', nowhere: 1 }
     const opening = keyspace.open({ keyspace: `${keyspace.name}_n`, replication })
-    await expect(opening).rejects.toThrow('check CASSANDRA_REPLICATION')
+    await expect(opening).rejects.toThrow(/nowhere=1.*CASSANDRA_REPLICATION/)
   })
 })
 

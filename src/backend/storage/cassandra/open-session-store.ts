@@ -7,7 +7,7 @@ import { DEFAULT_SESSION_SETTINGS, sameSettings, type SessionSettings } from '..
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
 import type { ServerRegistry } from '../../regions/discovery/server-registry.ts'
 import type { OpenedStore } from '../opened-store.ts'
-import { describeCluster, logClusterFindings } from './checks/cluster-check.ts'
+import { describeCluster, logClusterFindings, rejectUnmetLevel } from './checks/cluster-check.ts'
 import { CassandraClusterValues } from './cluster/cluster-values.ts'
 import { connect, type Connection, connectWithChecks } from './connection/connect.ts'
 import { DriverTables } from './sessions/driver-tables.ts'
@@ -67,8 +67,9 @@ export async function openCassandraSessionStore(
   try {
     // Check the cluster before migrating, because the migration cannot finish if the replication does not match the
     // cluster.
-    const cluster = await describeCluster(client, options, runtime)
+    const cluster = await describeCluster(data, options, runtime)
     logClusterFindings(cluster, log)
+    rejectUnmetLevel(cluster)
     if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
     pendingSteps = await schema.prepare(async () => {
       const readClock = () => readStoreClock(serverRegistry, runtime)

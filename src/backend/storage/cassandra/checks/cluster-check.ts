@@ -1,11 +1,10 @@
-import type cassandra from 'cassandra-driver'
 import { type Logger, silentLogger } from '../../../../base/logger-port.ts'
 import type { Runtime } from '../../../../base/runtime-port.ts'
 import { connect } from '../connection/connect.ts'
 import type { ClusterDescription, Finding } from './findings.ts'
 import { readNodes } from './node-settings.ts'
-import { type CassandraOptions, DEFAULT_REPLICATION, keyspaceName } from '../options.ts'
-import { checkReplication } from './replication-check.ts'
+import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from '../options.ts'
+import { checkReplication, findUnmetLevel } from './replication-check.ts'
 import { checkSettings } from './settings-check.ts'
 
 /** `strategyOptions` is missing from the driver's type definitions. */
@@ -19,7 +18,7 @@ interface KeyspaceMetadata {
  * keyspace is unusable. If the keyspace does not exist yet, the result shows the configured replication.
  */
 export async function describeCluster(
-  client: cassandra.Client,
+  { client, policy }: Awaited<ReturnType<typeof connect>>,
   options: CassandraOptions,
   runtime: Runtime,
 ): Promise<ClusterDescription> {
@@ -27,7 +26,8 @@ export async function describeCluster(
   const replication = keyspace
     ? { class: keyspace.strategy, ...keyspace.strategyOptions }
     : (options.replication ?? DEFAULT_REPLICATION)
-  return { replication, nodes: await readNodes(client, runtime), options }
+  const nodes = await readNodes(client, runtime)
+  return { replication, nodes, localDataCenter: policy.localDataCenter, options }
 }
 
 /**
@@ -42,11 +42,17 @@ export function logClusterFindings(cluster: ClusterDescription, log: Logger): vo
   }
 }
 
+/** Throws if some statements would always fail, even with every node up. */
+export function rejectUnmetLevel(cluster: ClusterDescription): void {
+  const unmet = findUnmetLevel(cluster)
+  if (unmet) throw new CassandraStartError(`${unmet.message}; ${unmet.remedy}`)
+}
+
 /** Connects to Cassandra and checks the replication and the nodes' settings, without changing anything. */
 export async function checkCluster(options: CassandraOptions, runtime: Runtime): Promise<Finding[]> {
   const connection = await connect(options, runtime, silentLogger)
   try {
-    const cluster = await describeCluster(connection.client, options, runtime)
+    const cluster = await describeCluster(connection, options, runtime)
     return [...checkReplication(cluster), ...checkSettings(cluster)]
   } finally {
     await connection.close()

@@ -3,7 +3,7 @@ import type { CassandraOptions } from '../options.ts'
 
 /** One result of a check. Servers log findings at startup, and `gamemesh doctor` prints them. */
 export interface Finding {
-  /** Only an error makes `doctor` exit with status 1. Findings never prevent a server from starting. */
+  /** Only an error makes `doctor` exit with status 1. Only `findUnmetLevel` prevents a server from starting. */
   readonly severity: 'ok' | 'note' | 'warn' | 'error'
   readonly message: string
   readonly remedy?: string
@@ -12,7 +12,10 @@ export interface Finding {
 export interface ClusterDescription {
   /** The keyspace's replication, as `{ class, ...factors }`. */
   readonly replication: Readonly<Record<string, string | number>>
+  /** Includes the nodes that are down. */
   readonly nodes: readonly CassandraNode[]
+  /** The data center that this server queries first. */
+  readonly localDataCenter: string | undefined
   readonly options: Pick<CassandraOptions, 'consistency' | 'serialConsistency' | 'username'>
 }
 

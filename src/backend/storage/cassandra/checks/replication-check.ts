@@ -1,5 +1,6 @@
 import { type ClusterDescription, type Finding, joinNames } from './findings.ts'
 import { usesLocalQuorum } from '../connection/levels.ts'
+import type { Consistency } from '../options.ts'
 
 /** The nodes that share one replication factor: a data center, or the whole cluster with SimpleStrategy. */
 interface ReplicaGroup {
@@ -17,11 +18,16 @@ interface Layout {
   readonly options: ClusterDescription['options']
 }
 
+type ReplicaCount = (group: ReplicaGroup) => number
+
 const GUIDE = 'see docs/operate/multi-site.md'
+/** The levels that need a fixed number of replicas, which can be more than a quorum. */
+const FIXED_REPLICAS: Partial<Record<Consistency, number>> = { TWO: 2, THREE: 3 }
 
 const quorum = (replicas: number) => Math.floor(replicas / 2) + 1
 const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0)
 const replicasOf = ({ factor, nodes }: ReplicaGroup) => Math.min(factor, nodes)
+const nodeCountOf = ({ nodesBySite }: Layout) => sum([...nodesBySite.values()])
 const countNodes = (count: number) => (count === 1 ? '1 node' : `${count} nodes`)
 
 /**
@@ -31,7 +37,53 @@ const countNodes = (count: number) => (count === 1 ? '1 node' : `${count} nodes`
  */
 export function checkReplication(cluster: ClusterDescription): Finding[] {
   const layout = layoutOf(cluster)
-  return [describeSurvival(layout), ...findMismatches(layout), ...checkLocalQuorum(layout)]
+  const summary = findUnmetLevel(cluster) ?? describeSurvival(layout)
+  return [summary, ...findMismatches(layout), ...checkLocalQuorum(layout)]
+}
+
+/**
+ * Reports a consistency level that this server's statements can never meet. With TWO on one replica, for example, a
+ * player could start a session but never exit it. Nodes that are down count as replicas, because they can return.
+ */
+export function findUnmetLevel(cluster: ClusterDescription): Required<Finding> | undefined {
+  const layout = layoutOf(cluster)
+  const { groups, options } = layout
+  const { localDataCenter } = cluster
+  const setting = `CASSANDRA_CONSISTENCY=${options.consistency}`
+  const failure = (problem: string, remedy: string): Required<Finding> => ({
+    severity: 'error',
+    message: `the keyspace (${describeReplication(layout)}) ${problem}`,
+    remedy,
+  })
+
+  if (!hasGlobalQuorum(groups, replicasOf))
+    return failure(
+      'has too few replicas for a quorum, which Gamemesh needs with any CASSANDRA_CONSISTENCY',
+      'add nodes, or make the replication match them with ALTER KEYSPACE, or in CASSANDRA_REPLICATION for a new keyspace',
+    )
+  if (options.consistency === 'EACH_QUORUM' && groups.some(({ site }) => site === undefined))
+    return failure(
+      `cannot use ${setting}, because Cassandra rejects conditional writes at that level with SimpleStrategy`,
+      'set CASSANDRA_CONSISTENCY=QUORUM, or use NetworkTopologyStrategy',
+    )
+  if (!meetsStricterLevel(layout, replicasOf))
+    return failure(
+      `has too few replicas for ${setting}, even with every node up`,
+      'set CASSANDRA_CONSISTENCY=QUORUM, or add replicas and nodes for them',
+    )
+
+  if (localDataCenter === undefined) return undefined
+  const localReplicas = replicasIn(layout, localDataCenter)
+  if (groups.some((group) => localReplicas(group) >= quorum(group.factor))) return undefined
+  const problem = `has too few replicas in data center ${localDataCenter} for`
+  const remedy = 'or set CASSANDRA_LOCAL_DC to a data center that has a quorum of its own'
+  if (usesLocalQuorum(options))
+    return failure(`${problem} ${setting}`, `set CASSANDRA_CONSISTENCY=QUORUM, ${remedy}`)
+  if (options.serialConsistency === 'SERIAL') return undefined
+  return failure(
+    `${problem} CASSANDRA_SERIAL_CONSISTENCY=LOCAL_SERIAL`,
+    `set CASSANDRA_SERIAL_CONSISTENCY=SERIAL, ${remedy}`,
+  )
 }
 
 /** Returns whether a single site has enough replicas to acknowledge a write. */
@@ -68,26 +120,33 @@ function layoutOf({ replication, nodes, options }: ClusterDescription): Layout {
 }
 
 /** Returns a function that computes how many of a group's replicas can be in `site`. */
-function replicasIn({ nodesBySite }: Layout, site: string): (group: ReplicaGroup) => number {
+function replicasIn({ nodesBySite }: Layout, site: string): ReplicaCount {
   return (group) =>
     (group.site ?? site) === site ? Math.min(replicasOf(group), nodesBySite.get(site) ?? 0) : 0
 }
 
 /**
- * Returns whether every statement can still meet its consistency level after each group loses `lost(group)` replicas.
- * Cassandra computes a quorum from the replication factors, even if the cluster has fewer nodes than replicas.
+ * Some reads use QUORUM regardless of the configured level. Cassandra computes a quorum from the replication factors,
+ * even if the cluster has fewer nodes than replicas.
  */
-function isAvailable(
-  { groups, options }: Layout,
-  lost: (group: ReplicaGroup) => number,
-  lostSite?: string,
-): boolean {
+function hasGlobalQuorum(groups: readonly ReplicaGroup[], replicas: ReplicaCount): boolean {
+  return sum(groups.map(replicas)) >= quorum(sum(groups.map(({ factor }) => factor)))
+}
+
+/** Checks the levels that can need more replicas than QUORUM does. Returns true for the other levels. */
+function meetsStricterLevel({ groups, options }: Layout, replicas: ReplicaCount): boolean {
+  if (options.consistency === 'ALL') return groups.every((group) => replicas(group) === group.factor)
+  if (options.consistency === 'EACH_QUORUM')
+    return groups.every((group) => replicas(group) >= quorum(group.factor))
+  return sum(groups.map(replicas)) >= (FIXED_REPLICAS[options.consistency] ?? 0)
+}
+
+/** Returns whether every statement can still meet its level after each group loses `lost(group)` replicas. */
+function isAvailable(layout: Layout, lost: ReplicaCount, lostSite?: string): boolean {
+  const { groups, options } = layout
   const remaining = (group: ReplicaGroup) => replicasOf(group) - lost(group)
   const hasQuorum = (group: ReplicaGroup) => remaining(group) >= quorum(group.factor)
-  // Some reads use QUORUM regardless of the configured level.
-  if (sum(groups.map(remaining)) < quorum(sum(groups.map(({ factor }) => factor)))) return false
-  if (options.consistency === 'ALL') return groups.every((group) => remaining(group) === group.factor)
-  if (options.consistency === 'EACH_QUORUM') return groups.every(hasQuorum)
+  if (!hasGlobalQuorum(groups, remaining) || !meetsStricterLevel(layout, remaining)) return false
   if (!usesLocalQuorum(options) && options.serialConsistency === 'SERIAL') return true
   // A data center that has lost all of its nodes needs no quorum, because its Gamemesh servers fail over to another
   // data center.
@@ -96,14 +155,19 @@ function isAvailable(
   return groups.every((group) => hasQuorum(group) || isGone(group))
 }
 
+function describeReplication(layout: Layout): string {
+  const factors = layout.groups.map(({ site, factor }) =>
+    site ? `${site}=${factor}` : `SimpleStrategy:${factor}`,
+  )
+  return `${factors.join(',')} on ${countNodes(nodeCountOf(layout))}`
+}
+
 function describeSurvival(layout: Layout): Finding {
-  const { groups, nodesBySite, sites, options } = layout
-  const nodeCount = sum([...nodesBySite.values()])
-  const factors = groups.map(({ site, factor }) => (site ? `${site}=${factor}` : `SimpleStrategy:${factor}`))
-  const subject = `the keyspace (${factors.join(',')} on ${countNodes(nodeCount)}, ${options.consistency})`
-  const needsAllSites = options.consistency === 'ALL' || options.consistency === 'EACH_QUORUM'
+  const { groups, sites, options } = layout
+  const subject = `the keyspace (${describeReplication(layout)}, ${options.consistency})`
+  const isStricterLevel = ['ALL', 'EACH_QUORUM', 'THREE'].includes(options.consistency)
   const remedyOr = (remedy: string) =>
-    needsAllSites ? 'set CASSANDRA_CONSISTENCY to QUORUM or LOCAL_QUORUM' : `${remedy}; ${GUIDE}`
+    isStricterLevel ? 'set CASSANDRA_CONSISTENCY to QUORUM or LOCAL_QUORUM' : `${remedy}; ${GUIDE}`
 
   if (!isAvailable(layout, () => 0))
     return {
@@ -111,7 +175,7 @@ function describeSurvival(layout: Layout): Finding {
       message: `${subject} has too few replicas for its consistency level, even with every node up`,
       remedy: `make the replication match the nodes; ${GUIDE}`,
     }
-  if (nodeCount === 1)
+  if (nodeCountOf(layout) === 1)
     return {
       severity: 'note',
       message: `${subject} does not survive the loss of its only node, which is expected on a single machine`,

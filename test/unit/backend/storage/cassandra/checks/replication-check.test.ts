@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { checkReplication } from '#src/backend/storage/cassandra/checks/replication-check.ts'
+import { checkReplication, findUnmetLevel } from '#src/backend/storage/cassandra/checks/replication-check.ts'
+import { CONSISTENCIES } from '#src/backend/storage/cassandra/options.ts'
 import { clusterOf, nodesIn } from '../sessions/clusters.ts'
 
 function check(
@@ -86,6 +87,16 @@ describe('[SITE-21] the fault tolerance summary of a keyspace', () => {
       ])
   })
 
+  it('does not claim to survive a node failure at THREE with three replicas', () => {
+    expect(checkReplication(clusterOf(3, nodesIn({ eu: 3 }), { consistency: 'THREE' }))).toEqual([
+      {
+        severity: 'error',
+        message: expect.stringContaining('survives neither'),
+        remedy: expect.stringContaining('CASSANDRA_CONSISTENCY'),
+      },
+    ])
+  })
+
   it('does not claim to survive a site failure at EACH_QUORUM or LOCAL_SERIAL, or a node failure at ALL', () => {
     const noSite = 'survives the loss of any one node, but not the loss of site asia, eu, or us'
     const factors = 'eu=3,us=3,asia=3'
@@ -126,5 +137,41 @@ describe('[SITE-21] the replication check', () => {
       'error: survives the loss of any one node, but not the loss of site asia, eu, or us',
       expect.stringMatching(/^error: SimpleStrategy ignores data centers/),
     ])
+  })
+})
+
+describe('[CAS-1560] the consistency levels that a server in eu can never meet', () => {
+  const LOCAL_LEVELS = ['ANY', 'ONE', 'TWO', 'THREE', 'LOCAL_QUORUM', 'LOCAL_ONE']
+
+  it.each([
+    [1, { eu: 1 }, ['TWO', 'THREE', 'EACH_QUORUM']],
+    [1, { eu: 3 }, ['TWO', 'THREE', 'EACH_QUORUM']],
+    [2, { eu: 3 }, ['THREE', 'EACH_QUORUM']],
+    [3, { eu: 3 }, ['EACH_QUORUM']],
+    [3, { eu: 2 }, ['THREE', 'ALL', 'EACH_QUORUM']],
+    [3, { eu: 1 }, CONSISTENCIES],
+    [3, { eu: 1, us: 2 }, [...LOCAL_LEVELS, 'EACH_QUORUM']],
+    ['eu=1', { eu: 1 }, ['TWO', 'THREE']],
+    ['eu=1,us=1,asia=1', { eu: 1, us: 1, asia: 1 }, []],
+    ['eu=3,us=3', { eu: 3, us: 1 }, ['ALL', 'EACH_QUORUM']],
+    ['eu=3,us=3', { eu: 1, us: 3 }, [...LOCAL_LEVELS, 'ALL', 'EACH_QUORUM']],
+    ['us=3', { eu: 3, us: 3 }, LOCAL_LEVELS],
+  ])('with replication %s on %j are %j', (factors, counts, expected) => {
+    const unmet = CONSISTENCIES.filter((consistency) => {
+      const finding = findUnmetLevel(clusterOf(factors, nodesIn(counts), { consistency }))
+      return finding?.message.includes('CASSANDRA_CONSISTENCY')
+    })
+    expect(new Set(unmet)).toEqual(new Set(expected))
+  })
+
+  it('include LOCAL_SERIAL if eu has no replicas', () => {
+    const cluster = clusterOf('us=3', nodesIn({ eu: 3, us: 3 }), { serialConsistency: 'LOCAL_SERIAL' })
+    expect(findUnmetLevel(cluster)?.message).toContain('CASSANDRA_SERIAL_CONSISTENCY=LOCAL_SERIAL')
+  })
+
+  it('do not depend on which nodes respond', () => {
+    const silentNodes = nodesIn({ eu: 3 }).map(({ address, dataCenter }) => ({ address, dataCenter }))
+    for (const consistency of CONSISTENCIES)
+      expect(findUnmetLevel(clusterOf('eu=3', silentNodes, { consistency }))).toBeUndefined()
   })
 })

@@ -23,7 +23,7 @@ export function nodesIn(
   )
 }
 
-/** `factors` is a replication factor for SimpleStrategy, or a list such as `eu=3,us=3`. */
+/** `factors` is a replication factor for SimpleStrategy, or a list such as `eu=3,us=3`. The first node is local. */
 export function clusterOf(
   factors: number | string,
   nodes: readonly CassandraNode[],
@@ -33,6 +33,7 @@ export function clusterOf(
   return {
     replication: replication(`${strategy}:${factors}`),
     nodes,
+    localDataCenter: nodes[0]?.dataCenter,
     options: { consistency: 'QUORUM', serialConsistency: 'SERIAL', ...options },
   }
 }
