@@ -20,7 +20,6 @@ x-server-environment: &server-environment
   AUTH: required
   PLAYER_KEY: ${PLAYER_KEY:?public servers need PLAYER_KEY in .env}
   TRUST_PROXY: ${TRUST_PROXY:-1}
-  LOG_LEVEL: ${LOG_LEVEL:-info}
 
 services:
   main:

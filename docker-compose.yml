@@ -40,8 +40,6 @@ x-server-environment: &server-environment
   STORAGE_WAIT_SECONDS: ${STORAGE_WAIT_SECONDS:-3600}
   REGISTER_INTERVAL_SECONDS: ${REGISTER_INTERVAL_SECONDS:-5}
   PLACEMENT_POLICY: ${PLACEMENT_POLICY:-latency}
-  # Keeps the terminal readable. With docker-compose.public.yml, the servers also log each request.
-  LOG_LEVEL: ${LOG_LEVEL:-warn}
   MATCH_QUEUES: /etc/gamemesh/queues
   # A server that cannot start prints a fix that begins with this command.
   GAMEMESH_COMMAND: docker-compose run --rm main

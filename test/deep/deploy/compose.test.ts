@@ -81,7 +81,7 @@ describe('without a .env file', () => {
     expect(await (await fetch(stack.url('main'))).text()).toMatch(/<!doctype html>/i)
   })
 
-  it('[OPS-1040] prints where to go when the cluster is ready, and otherwise only warnings and errors', async () => {
+  it('[OPS-1040] prints where to go when the cluster is ready, and only the warnings and errors of Cassandra', async () => {
     const banner = await eventually('main has announced both regions', async () => {
       const log = await stack.run('docker-compose logs --no-color main')
       return /is ready\n.*\n.*Regions +eu, us\n.*/.exec(log)?.[0]
@@ -91,8 +91,18 @@ describe('without a .env file', () => {
     expect(cassandraLog).toContain('WARN')
     expect(cassandraLog).not.toContain('INFO')
     const serverLog = await stack.run('docker-compose logs --no-color main eu us')
-    expect(serverLog).not.toContain('"level":"info"')
     expect(serverLog.match(/authentication is off/g)).toHaveLength(1)
+  })
+
+  it('[OPS-1560] logs a successful request with its ID, but no health checks or heartbeats', async () => {
+    const user = crypto.randomUUID()
+    expect((await callMain('POST', '/game/start', { user_id: user })).status).toBe(201)
+    const log = await eventually('main logs the request', async () => {
+      const output = await stack.run('docker-compose logs --no-color main')
+      return output.includes(user) && output
+    })
+    expect(log).toMatch(new RegExp(`"request_id":"[^"]+","user_id":"${user}"`))
+    expect(log).not.toMatch(/"path":"\/(health|ready|api\/regions\/register)","status":200/)
   })
 
   it("[OPS-20] limits each container's memory, and Node fits its heap within the limit", async () => {
@@ -185,7 +195,6 @@ describe('without a .env file', () => {
     const commandLine = await stack.run('docker-compose exec -T us cat /proc/1/cmdline')
     expect(commandLine.split('\0')).toEqual(['node', '/usr/local/bin/gamemesh', 'serve', ''])
     try {
-      await stack.run('LOG_LEVEL=info docker-compose up -d --no-deps us')
       await eventually('us is ready', async () => (await fetch(`${stack.url('us')}/ready`)).ok)
       await stack.run('docker-compose stop us')
       expect((await stack.containers())['us']?.State).toMatchObject({ Status: 'exited', ExitCode: 0 })

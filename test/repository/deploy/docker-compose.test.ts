@@ -229,8 +229,9 @@ describe('the Compose stack', () => {
     }
   })
 
-  it('[OPS-1040] logs only warnings and errors, unless the servers are public', () => {
-    for (const { logLevel } of serverConfigs({})) expect(logLevel).toBe('warn')
+  it('[OPS-1560] logs requests, unless LOG_LEVEL is higher', () => {
+    for (const { logLevel } of serverConfigs({})) expect(logLevel).toBe('info')
+    for (const { logLevel } of serverConfigs({ LOG_LEVEL: 'warn' })) expect(logLevel).toBe('warn')
     for (const { logLevel } of serverConfigs(PUBLIC, readPublicServices)) expect(logLevel).toBe('info')
   })
 
