@@ -7,7 +7,9 @@ function outline(path: string) {
   const find = (pattern: RegExp) => [...page.matchAll(pattern)].map(([, found = '']) => found)
   return {
     structure: find(/^(#+ |- |\|)/gm),
-    code: find(/^```(?:sh|ts|json)\n(.*?)^```/gms).map((code) => code.replaceAll(/(^| +)(#|\/\/) .*/gm, '')),
+    code: find(/^```(?:sh|sql|ts|json)\n(.*?)^```/gms).map((code) =>
+      code.replaceAll(/(^| +)(#|\/\/) .*/gm, ''),
+    ),
     inlineCode: find(/(?<!`)`([^`\n]+)`/g),
     links: find(/\]\(([^)]+)\)/g).map((link) => link.replace('.ru.md', '.md')),
   }
