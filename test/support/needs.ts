@@ -16,6 +16,7 @@ const NEEDS = {
   'a POSIX shell': () => isPosix,
   'loopback addresses besides 127.0.0.1': () => hasLoopbackRange,
   'permission to mount': () => succeeds('unshare', '--mount', 'true'),
+  'permission to create a PID namespace': () => succeeds('unshare', '--pid', '--fork', 'true'),
   Firefox: () => succeeds('firefox', '--version'),
   WebKitGTK: () => succeeds('which', 'WebKitWebDriver', 'xvfb-run'),
   Godot: () => succeeds('godot', '--version'),
