@@ -1,4 +1,4 @@
-import { constants, fstatSync, openSync, write } from 'node:fs'
+import { constants, fstatSync, openSync, write, writeSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { type Logger as PinoLogger, type LoggerOptions, pino, stdTimeFunctions } from 'pino'
@@ -20,10 +20,15 @@ const LINE_FORMAT: LoggerOptions = {
   formatters: { level: (label) => ({ level: label }) },
 }
 
+/** The lines from just before a crash or a `process.exit` often explain it, so they are written on the way out. */
+const openBuffers = new Set<LineBuffer>()
+process.on('exit', () => openBuffers.forEach((lines) => lines.flushAtExit()))
+
 /** Logs JSON lines to stdout. Writes are asynchronous, so a slow terminal does not delay requests. */
 export function createLog(level: LogLevel, baseFields: LogFields) {
   let isClosed = false
   const lines = new LineBuffer()
+  openBuffers.add(lines)
   // Libraries can still log after the final flush. Those lines are dropped.
   const destination = { write: (line: string) => void (isClosed || lines.add(line)) }
   return {
@@ -33,6 +38,7 @@ export function createLog(level: LogLevel, baseFields: LogFields) {
       isClosed = true
       await Promise.race([lines.flush(), sleep(FLUSH_TIMEOUT_MS, undefined, { ref: false })])
       lines.abort()
+      openBuffers.delete(lines)
     },
   }
 }
@@ -58,6 +64,15 @@ class LineBuffer {
     this.#timer = undefined
     if (this.#buffer !== '') this.#writing ??= this.#writeAll()
     return this.#writing ?? Promise.resolve()
+  }
+
+  /** Makes one attempt to write. It makes none while a write is in flight, because the reader may have stalled. */
+  flushAtExit(): void {
+    try {
+      if (!this.#writing) writeSync(this.#output, this.#buffer)
+    } catch {
+      // The lines are dropped, as they are at any other time.
+    }
   }
 
   /** Drops the buffered lines and stops writing. */

@@ -62,6 +62,13 @@ describe('the log', () => {
     expect(lines.map(({ message }) => message)).toEqual(['last words'])
   })
 
+  it('[TEL-1582] writes the last lines if the process exits or crashes', () => {
+    for (const statement of ['process.exit(1)', "throw new Error('a bug')"]) {
+      const script = `createLog('info', {}).logger.error('giving up'); ${statement}`
+      expect(run(script)).toMatchObject({ status: 1, stdout: expect.stringContaining('giving up') })
+    }
+  })
+
   describe('when its output is not writable', () => {
     const folder = mkdtempSync(join(tmpdir(), 'gamemesh-log-'))
     const pipe = join(folder, 'pipe')
