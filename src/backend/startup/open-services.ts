@@ -3,6 +3,7 @@ import { createDiscardReporter } from '../../base/discards.ts'
 import type { Lifecycle } from '../../base/lifecycle.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { BlockedTime } from '../../platform/blocked-time.ts'
+import { readOpenFileLimit } from '../../platform/open-files.ts'
 import { systemRuntime } from '../../platform/system-runtime.ts'
 import { version } from '../../platform/version.ts'
 import { devHooks } from '../config/dev-hooks.ts'
@@ -28,6 +29,7 @@ import { readGeneration } from '../storage/generation.ts'
 import { markImportAsUsed, rejectUnfinishedImport } from '../storage/transfer.ts'
 import { linkToSupervisor } from './supervisor-link.ts'
 import { TOKEN_KEY_NAME, watchTokenKey } from './token-key.ts'
+import { fitWebSockets } from './web-socket-limit.ts'
 import { createMetrics } from '../telemetry/metrics.ts'
 import type { Tracing } from '../telemetry/tracing.ts'
 import type { ComposeDeps } from '../wiring/deps.ts'
@@ -91,7 +93,7 @@ export async function openServices(
 
   return {
     ...access,
-    config,
+    config: { ...config, maxWebSockets: fitWebSockets(config.maxWebSockets, readOpenFileLimit(), log) },
     version: version(),
     runtime,
     idleMs: () => performance.nodeTiming.idleTime,

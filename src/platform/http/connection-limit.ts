@@ -70,13 +70,13 @@ export class ConnectionLimit<C extends Connection> {
     this.#onEvicted = onEvicted
   }
 
-  /** Call this for each new connection. */
-  connected(connection: C): void {
+  /** Call this for each new connection. If the process is low on open files, it counts as exceeding the limit. */
+  connected(connection: C, isLowOnFiles = false): void {
     const node = new ListNode(connection)
     this.#nodes.set(connection, node)
     node.moveToEnd(this.#idle)
     connection.on('close', () => this.release(connection))
-    if (this.#nodes.size > this.#max) this.#evictConnection(node)
+    if (this.#nodes.size > this.#max || isLowOnFiles) this.#evictConnection(node)
   }
 
   /** Call this when a request's headers have arrived. */
