@@ -1,3 +1,4 @@
+import cluster from 'node:cluster'
 import type { Express, RequestHandler } from 'express'
 import { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
@@ -62,6 +63,10 @@ export interface Server {
 /** A stalled client is disconnected after the request timeout plus this margin. */
 const STALLED_CLIENT_MS = 10_000
 
+/** Workers share a port, and so a mesh name. They would miss each other's moves, and mark connected players away. */
+const CLUSTER_WORKER_ERROR =
+  "a server cannot run as a node:cluster worker, which is what PM2's cluster mode (-i) starts; use fork mode, and give each server its own PORT (see docs/operate/one-server.md)"
+
 /**
  * Opens the store and builds the Express app. If Cassandra is down, it waits for `STORAGE_WAIT_SECONDS`, or until `signal` aborts.
  * On failure, it closes everything that it has opened.
@@ -71,6 +76,8 @@ export async function createServer<Game = unknown>(
   options: ServerOptions<Game> = {},
   signal?: AbortSignal,
 ): Promise<Server> {
+  if (cluster.isWorker) throw new Error(CLUSTER_WORKER_ERROR)
+
   const { role, region, instance, host, requestTimeoutMs, shutdownTimeoutMs } = config
   const { logger: log, flush } = createLog(config.logLevel, { role, region, instance })
   const lifecycle = new Lifecycle(log)

@@ -45,3 +45,16 @@ it('[PACK-622] serve() reports an invalid configuration without a stack trace', 
   expect(await server.exited).toBe(2)
   expect(server.log()).toMatch(/^gamemesh: PLAYER_KEY: is required.*\ncleaned up\n$/)
 })
+
+it('[PACK-1583] a node:cluster worker does not start', async () => {
+  const primary = `
+    import cluster from 'node:cluster'
+    cluster.setupPrimary({ exec: 'server.mjs' })
+    cluster.fork().on('exit', (status) => process.exit(status)).on('listening', () => process.exit(0))`
+  writeFileSync(join(folder, 'primary.mjs'), primary)
+  const env = { HOST: '127.0.0.1', PORT: String(await freePorts(1)) }
+  server = new ServerProcess({ name: 'server', folder, args: ['primary.mjs'], env })
+
+  expect(await server.exited).toBe(1)
+  expect(server.log()).toMatch(/^gamemesh: a server cannot run as a node:cluster worker.*PM2.*use fork mode/)
+})
