@@ -94,6 +94,7 @@ function recordOutcome(plan: Plan, players: readonly Player[], { moves, failures
   if (moves.lost > 0) failures.add('acknowledged moves were lost')
   if (moves.acknowledged === 0) failures.add('no move was accepted; check "moves", or raise --seconds')
   if (plan.hasLoggedRulesFailure?.()) failures.add('the rules failed')
+  if (plan.hasCrashed?.()) failures.add('server.ts crashed; its error is printed above')
 
   const { players: requested = 0, queue } = plan
   const joined = players.filter(({ hasPlayed }) => hasPlayed).length

@@ -20,6 +20,8 @@ export interface Target {
   readonly getToken?: ((name: string) => string | Promise<string>) | undefined
   /** Exists only for the project's own server. No player sees the error if a timer or a departure fails. */
   readonly hasLoggedRulesFailure?: () => boolean
+  /** Exists only for the project's own server. It restarts so quickly that its players see no error. */
+  readonly hasCrashed?: () => boolean
 }
 
 /** Calls `use` with the cluster at `url`, or with the project's own server. */
@@ -71,7 +73,11 @@ async function withServer<T>(environment: Environment, use: (target: Target) => 
   const server = new SupervisedServer({ name: PROGRAM, url, launch, printNotice, stopTimeoutMs: 15_000 })
   try {
     await server.start()
-    return await use({ url, hasLoggedRulesFailure: () => haveRulesFailed })
+    return await use({
+      url,
+      hasLoggedRulesFailure: () => haveRulesFailed,
+      hasCrashed: () => server.hasCrashed,
+    })
   } finally {
     server.kill()
     await server.stop()

@@ -82,6 +82,7 @@ export class SupervisedServer {
   /** The process that `suspend` killed. Its exit does not count as a crash. */
   #killed: ServerProcess | undefined
   #restarting: Promise<void> | undefined
+  #hasCrashed = false
 
   constructor(deps: SupervisedServerDeps) {
     this.#deps = deps
@@ -89,6 +90,11 @@ export class SupervisedServer {
 
   get name(): string {
     return this.#deps.name
+  }
+
+  /** True if the server has exited unexpectedly at any time since it was first ready. */
+  get hasCrashed(): boolean {
+    return this.#hasCrashed
   }
 
   /** Resolves when the server is ready or has been stopped. Rejects if the first start fails. */
@@ -158,6 +164,7 @@ export class SupervisedServer {
       if (this.#stopping.signal.aborted) return
       if (performance.now() - startedAtMs > STABLE_AFTER_MS) delayMs = INITIAL_RESTART_DELAY_MS
       if (running !== this.#killed) {
+        this.#hasCrashed = true
         this.#deps.printNotice(`${this.#deps.name} exited (${reason}); restarting in ${delayMs / 1000} s`)
         await sleep(delayMs, undefined, { signal: this.#stopping.signal }).catch(() => {})
         delayMs = Math.min(delayMs * 2, MAX_RESTART_DELAY_MS)

@@ -9,6 +9,16 @@ import { PLAYER_KEY, ROUND_ROBIN, startLoadtest, writeGame } from '#support/load
 import { freePorts } from '#support/ports.ts'
 import { ROOT } from '#support/project-files.ts'
 
+/** `hooks` is the source code of further options for `serve`. */
+function writeServer(folder: string, hooks = ''): void {
+  const entry = JSON.stringify(pathToFileURL(join(ROOT, 'src/index.ts')))
+  const defaults = "{ STORAGE: 'embedded', MATCH_QUEUES: 'queues.json' }"
+  writeFileSync(
+    join(folder, 'server.ts'),
+    `import { serve } from ${entry}\nawait serve({ defaults: ${defaults}, ${hooks} })`,
+  )
+}
+
 it('[LOADTEST-1] plays a game with four seats until Ctrl-C, and its players then leave', async () => {
   await using cluster = new InProcessCluster({ PLAYER_KEY })
   const pools = new Set<unknown>()
@@ -67,17 +77,33 @@ it('[LOADTEST-5] fails if the rules crash on a timer, which only its own server 
     $&`,
   )
   writeGame(cluster.folder, rules)
-  const entry = JSON.stringify(pathToFileURL(join(ROOT, 'src/index.ts')))
-  const defaults = "{ STORAGE: 'embedded', MATCH_QUEUES: 'queues.json' }"
-  writeFileSync(
-    join(cluster.folder, 'server.ts'),
-    `import { serve } from ${entry}\nawait serve({ defaults: ${defaults} })`,
-  )
+  writeServer(cluster.folder)
 
   using run = startLoadtest(cluster.folder, '--players 2')
   await run.waitForMoves(4)
 
   expect(await run.interrupt()).toMatchObject({ status: 1, report: { failures: ['the rules failed'] } })
+})
+
+it('[LOADTEST-1584] fails if its own server crashes, although the players recover', async () => {
+  await using cluster = new InProcessCluster()
+  writeGame(cluster.folder)
+  writeServer(
+    cluster.folder,
+    `onSessionEvent({ type }) {
+      const fs = process.getBuiltinModule('node:fs')
+      if (type !== 'started' || fs.existsSync('crashed')) return
+      fs.writeFileSync('crashed', '')
+      setImmediate(() => { throw new Error('a bug in the hook') })
+    }`,
+  )
+
+  using run = startLoadtest(cluster.folder, '--players 2')
+  await run.waitForMoves(4)
+  const { status, stderr, report } = await run.interrupt()
+
+  expect([status, report.failures]).toEqual([1, ['server.ts crashed; its error is printed above']])
+  expect(stderr).toContain('a bug in the hook')
 })
 
 it.each([
