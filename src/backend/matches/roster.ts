@@ -146,7 +146,19 @@ export function addMember<M extends Match>(match: M, member: Member): M {
 
   // Returning players must not use up `MAX_MEMBERS`. The previous claim stays, or a stale read would show its ticket as waiting.
   const dropped = members.filter(({ userId }) => userId === member.userId).slice(0, -1)
-  return { ...match, members: [...members.filter((other) => !dropped.includes(other)), member] }
+  const kept = members.filter((other) => !dropped.includes(other))
+  return { ...match, members: [...kept, withForgottenMoves(member, dropped)] }
+}
+
+/**
+ * Dropping a claim drops the IDs of its moves. Without a record of that, a late retry of one of those moves would look
+ * new, and be applied again.
+ */
+function withForgottenMoves(member: Member, dropped: readonly Member[]): Member {
+  const versions = dropped.flatMap(
+    ({ moveIds, forgottenVersion }) => moveIds?.at(-1)?.[1] ?? forgottenVersion ?? [],
+  )
+  return versions.length === 0 ? member : { ...member, forgottenVersion: Math.max(...versions) }
 }
 
 export function countDepartures({ members }: Match): number {

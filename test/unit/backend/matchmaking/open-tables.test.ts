@@ -291,6 +291,30 @@ describe('with rejoin', () => {
     expect(entries.map(({ dataJson }) => JSON.parse(dataJson))).toEqual(['before', 'after'])
   })
 
+  it('[TABLE-1585] a move that is retried after any number of rejoins is not applied again', async () => {
+    const { match, queueUp, advance } = await openTable()
+    const send = (updateId: string, stateVersion?: number) => match.move('bob', {}, updateId, stateVersion)
+    async function rejoin() {
+      await match.leave('bob')
+      await advance(10_000)
+      expect(await queueUp('bob')).toBe('matched')
+      return (await match.get()).stateVersion
+    }
+    await send('first')
+
+    const version = await rejoin()
+    await send('first')
+    expect((await match.get()).stateVersion).toBe(version)
+
+    for (let rejoins = 2; rejoins <= 5; rejoins++) {
+      await rejoin()
+      await expect(send('first')).rejects.toMatchObject({ code: 'version_too_old' })
+    }
+    const { stateVersion } = await match.get()
+    await send('second', stateVersion)
+    expect((await match.get()).stateVersion).toBe(stateVersion + 1)
+  })
+
   it('[TABLE-4] players who keep coming and going use up no seats', async () => {
     const { match, put, advance, queueUp } = await openTable({}, names(5))
     for (let joins = 0; joins <= MAX_MEMBERS; joins += 5) {
