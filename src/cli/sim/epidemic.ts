@@ -2,7 +2,7 @@ import { Epidemic, runEpidemic } from '../../lab/simulator/epidemic/epidemic.ts'
 import { collectFinalStates, MERGE_RULES, NodeStates } from '../../lab/simulator/epidemic/written-values.ts'
 import { DEFAULT_OPTIONS, type EpidemicOptions } from '../../lab/simulator/epidemic/options.ts'
 import type { EpidemicObserver } from '../../lab/simulator/epidemic/observer.ts'
-import { plainContent } from '../../lab/simulator/epidemic/report.ts'
+import { type EpidemicReport, plainContent } from '../../lab/simulator/epidemic/report.ts'
 import {
   formatEpidemic,
   epidemicCsv,
@@ -75,7 +75,20 @@ function runOne({ options: input, from: seed, writes, output }: EpidemicCommand)
   )
   warnOfLatePartitions(options, [report])
   if (!report.converged || output.report === 'none') printNotice(`seed ${seed}: ${outcomeLine(report)}`)
+  if (hasRunOutOfTime(report, options)) printNotice(`the run ${describeTimeLimit(options)}`)
   return status
+}
+
+/** Other runs fail to converge because their gossip dies out, and more time would not help them. */
+function hasRunOutOfTime(
+  { converged, endedMs }: EpidemicReport,
+  { durationMs = DEFAULT_OPTIONS.durationMs }: EpidemicOptions,
+): boolean {
+  return !converged && endedMs >= durationMs
+}
+
+function describeTimeLimit({ durationMs = DEFAULT_OPTIONS.durationMs }: EpidemicOptions): string {
+  return `stopped at the time limit of ${durationMs}ms; to allow more time, raise --duration`
 }
 
 /** A run ends when it converges, which often takes only milliseconds. */
@@ -123,13 +136,15 @@ function runToEnd(epidemic: Epidemic): void {
   progress.end()
 }
 
-export function runSeed(seed: number, options: EpidemicOptions): SeedRow {
-  return seedRow(runEpidemic({ ...options, seed }))
+export function runSeed(seed: number, options: EpidemicOptions) {
+  const report = runEpidemic({ ...options, seed })
+  return { row: seedRow(report), isOutOfTime: hasRunOutOfTime(report, options) }
 }
 
 async function runMany({ options, from, seeds, jobs, output }: EpidemicCommand): Promise<number> {
   const campaign = { from, seeds, jobs, options, runSeed, module: import.meta.url }
-  const { results: rows, isComplete } = await runCampaign(campaign)
+  const { results, isComplete } = await runCampaign(campaign)
+  const rows = results.map(({ row }) => row)
   const failed = rows.filter((row) => !row.converged).map(({ seed }) => seed)
   const status = writeReport(
     output,
@@ -148,5 +163,7 @@ async function runMany({ options, from, seeds, jobs, output }: EpidemicCommand):
   )
   warnOfLatePartitions(options, rows)
   reportFailedSeeds(failed, rows.length)
+  const outOfTime = results.filter(({ isOutOfTime }) => isOutOfTime).length
+  if (outOfTime > 0) printNotice(`${outOfTime} of them ${describeTimeLimit(options)}`)
   return status
 }

@@ -157,7 +157,9 @@ function byType(network: Network): Record<MessageType, number> {
  * sent. Duplicates and coverage count toward the round of arrival.
  */
 function byRound(cells: Cells, network: Network, arrivals: Arrivals) {
+  // A run that sends nothing still has one round, in which only the origin has the message.
   const length = Math.max(
+    1,
     network.sentByRound.length,
     network.duplicatesByRound.length,
     arrivals.reachedByRound.length,

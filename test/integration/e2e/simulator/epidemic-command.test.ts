@@ -143,6 +143,19 @@ describe('gamemesh sim', () => {
     const none = await gamemeshSim('--nodes', '100', '--seeds', '5', '--strategy', 'relay-once')
     expect(none.status).toBe(1)
     expect(none.stderr).toContain('5 of 5 seeds did not converge')
+    expect(none.stderr).not.toContain('--duration')
+  })
+
+  it('[SIMR-1586] names --duration if runs stop at the time limit', async () => {
+    const slow = ['--nodes', '100', '--strategy', 'anti-entropy', '--duration', '1s']
+    const hint = 'stopped at the time limit of 1000ms; to allow more time, raise --duration'
+    expect((await gamemeshSim(...slow)).stderr).toContain(`the run ${hint}`)
+    expect((await gamemeshSim(...slow, '--seeds', '3')).stderr).toContain(`3 of them ${hint}`)
+  })
+
+  it('counts the origin in a run that sends nothing', async () => {
+    const { stdout } = await gamemeshSim('--ttl', '0', '--strategy', 'relay-once')
+    expect(stdout).toContain('Round 1: 1 nodes have the message\nNOT CONVERGED: 1 of 10 live nodes')
   })
 
   it.each([['--drop', '1.5'], ['nothing']])(
