@@ -1,7 +1,9 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { assert } from '../../base/errors.ts'
 import type { RandomStream } from '../../base/rng.ts'
 import { PhiAccrual } from '../membership/phi-accrual.ts'
 import { SwimDetector } from '../membership/failure-detector.ts'
+import { MAX_MEMBERS } from '../membership/member-table.ts'
 import { Membership } from '../membership/membership.ts'
 import { compareClaims } from '../membership/merge.ts'
 import { sample } from '../membership/sample.ts'
@@ -58,6 +60,8 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
   /** The time of the follow-up exchange with each peer. A follow-up sends data that did not fit in one frame. */
   readonly #followUps = new Map<string, number>()
   readonly #pendingWants = new PendingWants()
+  /** The peers that have not responded to a ping from `#pingSome`, and when to stop waiting for each. */
+  readonly #awaitedAcks = new BoundedMap<string, number>(MAX_MEMBERS)
   /** Set by the first join. Members found before this time are assumed to have joined earlier than this node. */
   #joiningUntilMs: number | undefined
   #leftMs = Number.POSITIVE_INFINITY
@@ -283,6 +287,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
 
   #receiveAck(sender: MemberRow, { seq, incarnation, digest }: Ack): void {
     const nowMs = this.#nowMs
+    this.#awaitedAcks.delete(sender.name)
     this.#executor.perform(this.#membership.receiveAck(sender.name, seq, incarnation, nowMs))
     if (!digest) {
       this.#history.endUnknown()
@@ -366,10 +371,18 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
     if (!this.#rumors.push(nowMs)) this.#pingSome()
   }
 
-  /** Pings random peers. Each ping prompts the peer to pull the changes that were too large to push. */
+  /**
+   * Pings random peers. Each ping prompts the peer to pull the changes that were too large to push.
+   *
+   * A peer gets one such ping at a time. Each of its acks gets a delta with everything that the ack's digest lacks, so
+   * ten pings in flight during a burst of writes would send it the same burst ten times.
+   */
   #pingSome(): void {
-    for (const name of sample(this.#random, this.#membership.table.others(), this.#config.fanout))
+    for (const name of sample(this.#random, this.#membership.table.others(), this.#config.fanout)) {
+      if (this.#nowMs < (this.#awaitedAcks.get(name) ?? this.#nowMs)) continue
+      this.#awaitedAcks.set(name, this.#nowMs + this.#requestTimeoutMs())
       this.#pingNow(name)
+    }
   }
 
   #pingNow(name: string): void {

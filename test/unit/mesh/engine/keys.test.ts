@@ -26,6 +26,24 @@ describe('key replication', () => {
     }
   })
 
+  it('[MESH-1587] does not resend a burst of large writes to a slow peer once for every write', () => {
+    const mesh = ObservedMesh.formed({ nodes: 2, links: NO_DELAY })
+    const [writes, valueBytes] = [12, 5_000]
+    const bytesBefore = mesh.world.bytes()
+
+    mesh.node(1).stall()
+    for (let key = 0; key < writes; key++) {
+      mesh.set(mesh.node(0), `key-${key}`, 'x'.repeat(valueBytes))
+      mesh.world.play(10)
+    }
+    mesh.node(1).resume()
+    mesh.world.play(1_000)
+
+    expect(mesh.hashes().size).toBe(1)
+    // Each probe during the stall still causes a copy.
+    expect(mesh.world.bytes() - bytesBefore).toBeLessThan(6 * writes * valueBytes)
+  })
+
   it('ignores a write that sets a key to its current value', () => {
     const mesh = ObservedMesh.formed({ nodes: 3 })
     mesh.set(mesh.node(0), 'a', '1')
