@@ -55,6 +55,7 @@ import { MAX_QUEUED_WRITES } from '../../src/client/match.ts'
 import { DEFAULT_SERVER_LIMITS } from '../../src/platform/http/listen.ts'
 import { MAX_BODY_DEPTH } from '../../src/platform/http/middleware/body.ts'
 import { isProblemCode, type ProblemCode, problemKind } from '../../src/platform/http/problems.ts'
+import { RESERVED_FILES } from '../../src/platform/open-files.ts'
 import { blocks, code, table } from './markdown.ts'
 
 interface Subject {
@@ -398,6 +399,11 @@ const SUBJECTS: readonly Subject[] = [
         'HTTP connections to one server',
         count(DEFAULT_SERVER_LIMITS.maxConnections),
         'The server closes the one that has been idle the longest.',
+      ],
+      [
+        'HTTP connections and WebSockets together, on Linux',
+        `The hard limit on open files (\`ulimit -Hn\`), minus ${count(RESERVED_FILES)}`,
+        'The server closes the HTTP connection that has been idle the longest, and logs a warning. It also warns at startup if it must lower `MAX_WEBSOCKETS`.',
       ],
       ['Registered servers', count(MAX_KNOWN_SERVERS), problem('registry_full')],
       [

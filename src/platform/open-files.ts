@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 
 /** For everything but clients: about 160 listeners and files, and connections to the store and to other servers. */
-const RESERVED_FILES = 384
+export const RESERVED_FILES = 384
 const MIN_CLIENT_SOCKETS = 64
 
 export const RAISE_OPEN_FILE_LIMIT =
