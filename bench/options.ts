@@ -44,6 +44,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['async', './async/main.ts'],
   ['tasks', './tasks.ts'],
   ['contention', './contention/main.ts'],
+  ['input', './input/main.ts'],
   ['saturation', './saturation/main.ts'],
   ['restart', './restart/main.ts'],
   ['cassandra', './cassandra/main.ts'],

@@ -96,16 +96,21 @@ interface ProcessClusterOptions {
   readonly parentFolder?: string
   /** A game's own `server.ts`, to run instead of `gamemesh serve`. */
   readonly script?: string
+  /** Another checkout's built CLI. */
+  readonly entry?: string
 }
 
 /** Runs each server as `gamemesh serve`. Use it to kill or freeze a server, or to read its log. */
 export class ProcessCluster extends Cluster<ServerProcess> {
   readonly #args: readonly string[]
 
-  constructor(settings: Settings = {}, { nodeFlags = [], parentFolder, script }: ProcessClusterOptions = {}) {
+  constructor(
+    settings: Settings = {},
+    { nodeFlags = [], parentFolder, script, entry = ENTRY }: ProcessClusterOptions = {},
+  ) {
     super(settings, parentFolder)
     // A server that sets these flags itself cannot share the compile cache with other processes, and starts much slower.
-    this.#args = [...SERVER_V8_FLAGS, ...nodeFlags, ...(script ? [script] : [ENTRY, 'serve'])]
+    this.#args = [...SERVER_V8_FLAGS, ...nodeFlags, ...(script ? [script] : [entry, 'serve'])]
   }
 
   /** To restart a server, pass its `env`. */
