@@ -152,10 +152,13 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
   ],
   superseded: ['The match has ended, or has moved to another game server.', 'Stop this game server.'],
   payload_too_large: [
-    'The body, or a state or result in it, exceeds its [limit](limits.md).',
-    'Send less data.',
+    'The body, or a state or result in it, exceeds its [limit](limits.md), or the body arrived in too many small pieces.',
+    'Send less data, or send the body at once.',
   ],
-  uri_too_long: ['The URL exceeds its [limit](limits.md#requests).', 'Shorten the URL.'],
+  uri_too_long: [
+    'The URL exceeds its [limit](limits.md#requests).',
+    'Shorten the URL, or send fewer query parameters.',
+  ],
   unsupported_media_type: [
     'The body is not declared as JSON in UTF-8.',
     'Send `Content-Type: application/json`.',
@@ -208,7 +211,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
   ],
   headers_too_large: [
     'The headers exceed their [limit](limits.md#requests).',
-    'Send smaller headers, such as fewer cookies.',
+    'Send fewer or smaller headers, for example by removing cookies.',
   ],
   internal: [
     'Gamemesh has a bug.',

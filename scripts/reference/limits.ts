@@ -15,6 +15,7 @@ import { MAX_CONSOLES } from '../../src/backend/console/console-feeds.ts'
 import { MAX_MESSAGES_PER_SECOND, PLAYERS_BYTES_PER_TICK } from '../../src/backend/live/feed.ts'
 import { MAX_SOCKETS_PER_PLAYER } from '../../src/backend/live/player-sockets.ts'
 import { MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '../../src/backend/live/protocol.ts'
+import { MAX_BUFFERED_CHUNKS, MAX_FRAGMENTS } from '../../src/backend/live/web-sockets.ts'
 import * as asyncMatch from '../../src/backend/matches/async/async-match.ts'
 import { MAX_FAILOVERS, MAX_FAILURES } from '../../src/backend/matches/hosting/epochs.ts'
 import { UPDATE_BURST, UPDATE_INTERVAL_MS } from '../../src/backend/matches/lobbies/lobby-update.ts'
@@ -52,9 +53,12 @@ import { MAX_RELOCATIONS_KEPT, MAX_USER_ID_LENGTH } from '../../src/backend/sess
 import type { BucketLimits } from '../../src/base/token-buckets.ts'
 import { MAX_URLS } from '../../src/client/arguments.ts'
 import { MAX_QUEUED_WRITES } from '../../src/client/match.ts'
+import { MAX_HEADERS } from '../../src/platform/http/headers.ts'
 import { DEFAULT_SERVER_LIMITS } from '../../src/platform/http/listen.ts'
 import { MAX_BODY_DEPTH } from '../../src/platform/http/middleware/body.ts'
+import { MAX_QUERY_PARAMETERS } from '../../src/platform/http/middleware/request-checks.ts'
 import { isProblemCode, type ProblemCode, problemKind } from '../../src/platform/http/problems.ts'
+import { BYTES_PER_BODY_PIECE, FREE_BODY_PIECES } from '../../src/platform/http/request-limits.ts'
 import { blocks, code, table } from './markdown.ts'
 
 interface Subject {
@@ -76,8 +80,21 @@ const SUBJECTS: readonly Subject[] = [
         problem('payload_too_large'),
       ],
       ['Nesting of JSON', `${MAX_BODY_DEPTH} levels, including the body itself`, problem('invalid_request')],
-      ['URL', `${count(MAX_URL_LENGTH)} characters`, problem('uri_too_long')],
-      ['Headers', bytes(DEFAULT_SERVER_LIMITS.maxHeaderBytes), problem('headers_too_large')],
+      [
+        'Chunks or packets in which a body arrives',
+        `${FREE_BODY_PIECES}, plus one for every ${BYTES_PER_BODY_PIECE} bytes`,
+        problem('payload_too_large'),
+      ],
+      [
+        'URL',
+        `${count(MAX_URL_LENGTH)} characters and ${MAX_QUERY_PARAMETERS} query parameters`,
+        problem('uri_too_long'),
+      ],
+      [
+        'Headers',
+        `${MAX_HEADERS} headers, and ${bytes(DEFAULT_SERVER_LIMITS.maxHeaderBytes)} in total`,
+        problem('headers_too_large'),
+      ],
       ['Time to send a request', time(DEFAULT_SERVER_LIMITS.requestTimeoutMs), problem('request_timeout')],
       ['Player token', `${count(MAX_TOKEN_LENGTH)} characters`, problem('unauthorized')],
       ['User ID', `${MAX_USER_ID_LENGTH} characters`, problem('invalid_request')],
@@ -144,6 +161,8 @@ const SUBJECTS: readonly Subject[] = [
     title: 'WebSockets and scores',
     rows: [
       ['Message from a client', bytes(MAX_MESSAGE_BYTES), 'The socket closes with 1009.'],
+      ['Fragments of a message', count(MAX_FRAGMENTS), 'The socket closes with 1008.'],
+      ['Packets in which a frame arrives', count(MAX_BUFFERED_CHUNKS), 'The socket closes with 1008.'],
       [
         'Messages from a game server or an operator',
         `${MAX_MESSAGES_PER_SECOND} per second`,

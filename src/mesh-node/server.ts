@@ -3,7 +3,12 @@ import type { Socket } from 'node:net'
 import { ConnectionLimit } from '../platform/http/connection-limit.ts'
 import { hasBody } from '../platform/http/headers.ts'
 import { type HttpServer, listen } from '../platform/http/listen.ts'
+import { LogBudget } from '../platform/http/log-budget.ts'
 import { prepareRequest } from '../platform/http/prepare-request.ts'
+import type { ProblemCode } from '../platform/http/problems.ts'
+import { describeClientError, rejectConnection } from '../platform/http/reject-connection.ts'
+import { hasTooManyHeaders, limitBodyPieces, limitHeaderCount } from '../platform/http/request-limits.ts'
+import { discardInput, sliceInput } from '../platform/http/socket-input.ts'
 import type { MetricsSource } from '../platform/http/metrics-router.ts'
 import {
   createMeshApp,
@@ -34,7 +39,17 @@ export class MeshServer {
 
   constructor(deps: MeshAppDeps) {
     const app = createMeshApp(deps, this.#streams)
+    const rejections = new LogBudget(deps.log, () => performance.now())
+    const reject = (socket: Socket, code: ProblemCode, detail?: string) => {
+      // An error must not be written into a response that has begun.
+      if (socket.bytesWritten > 0) socket.destroy()
+      else rejectConnection(socket, rejections, code, detail)
+    }
     const onRequest: RequestListener = (request, response) => {
+      // Only the first request gets a response, so the server must not run the ones that are pipelined behind it.
+      if (!response.socket) return discardInput(request.socket)
+      if (hasTooManyHeaders(request)) return reject(request.socket, 'headers_too_large')
+      limitBodyPieces(request, response, (...problem) => reject(request.socket, ...problem))
       this.#limit.requested(request, response)
       response.setHeader('connection', 'close')
       if (hasBody(request)) request.once('end', () => this.#startResponseTimeout(request.socket, response))
@@ -43,11 +58,12 @@ export class MeshServer {
       app(request, response)
     }
     this.#server = createServer({ maxHeaderSize: MAX_HEADER_BYTES, requireHostHeader: false })
+    limitHeaderCount(this.#server)
     // The built-in timeouts of an HTTP server work only while it listens on a port. This server never listens, because
     // the mesh listener passes connections to it.
     this.#server.timeout = 0
     this.#server.on('request', onRequest).on('checkContinue', onRequest).on('checkExpectation', onRequest)
-    this.#server.on('clientError', (_error, socket) => void socket.destroy())
+    this.#server.on('clientError', (error, socket: Socket) => reject(socket, ...describeClientError(error)))
   }
 
   take(socket: Socket): void {
@@ -59,7 +75,11 @@ export class MeshServer {
       this.#sockets.delete(socket)
     })
     this.#limit.connected(socket)
+    // The mesh listener has put back the input from which it detected the protocol. That input needs slicing too.
+    const head: Buffer | null = socket.read()
     this.#server.emit('connection', socket)
+    sliceInput(socket)
+    if (head) socket.push(head)
   }
 
   /** Stops accepting connections and ends all streams. Destroys connections that are still open after `graceMs`. */

@@ -1,5 +1,8 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 
+/** The most headers that a request may have, which is also the default of Apache and Envoy. */
+export const MAX_HEADERS = 100
+
 /** Returns a header as one string. Repeated headers are joined with commas. */
 export function getHeader(headers: IncomingHttpHeaders, name: string): string | undefined {
   const value = headers[name]

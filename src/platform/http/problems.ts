@@ -1,4 +1,5 @@
 import { errorMessage, isError, OperatingError } from '../../base/errors.ts'
+import { MAX_HEADERS } from './headers.ts'
 
 /** An error response, as defined by RFC 9457. */
 export interface ProblemDocument {
@@ -93,7 +94,11 @@ export const PROBLEM_KINDS = {
   rate_limited: { status: 429, title: 'Rate limit exceeded', retryAfterSeconds: 1 },
   cooldown: { status: 429, title: 'Player must wait before queuing again', retryAfterSeconds: 5 },
   too_many_uploads: { status: 429, title: 'Too many concurrent uploads', retryAfterSeconds: 1 },
-  headers_too_large: { status: 431, title: 'Request headers too large' },
+  headers_too_large: {
+    status: 431,
+    title: 'Request headers too large',
+    detail: `Send smaller headers, and at most ${MAX_HEADERS} of them.`,
+  },
   internal: {
     status: 500,
     title: 'Internal server error',

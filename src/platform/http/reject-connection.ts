@@ -4,20 +4,27 @@ import type { Socket } from 'node:net'
 import { PROBLEM_TYPE, REQUEST_ID_HEADER } from './headers.ts'
 import type { LogBudget } from './log-budget.ts'
 import { createProblemDocument, type ProblemCode, problemKind } from './problems.ts'
+import { discardInput } from './socket-input.ts'
 
 /** Maps the error code from Node's `clientError` event to a problem code. */
-export const CLIENT_ERRORS: Readonly<Record<string, ProblemCode>> = {
+const CLIENT_ERRORS: Readonly<Record<string, ProblemCode>> = {
   HPE_HEADER_OVERFLOW: 'headers_too_large',
   HPE_CHUNK_EXTENSIONS_OVERFLOW: 'payload_too_large',
   ERR_HTTP_REQUEST_TIMEOUT: 'request_timeout',
+}
+
+/** Returns the problem for an error from Node's `clientError` event. */
+export function describeClientError(error: NodeJS.ErrnoException): [code: ProblemCode, detail?: string] {
+  const code = CLIENT_ERRORS[error.code ?? '']
+  return code ? [code] : ['invalid_request', 'the request is not valid HTTP/1.1']
 }
 
 /** The return value that makes llhttp stop parsing the current chunk. */
 const STOP_PARSING = 2
 
 /**
- * Destroys the socket and stops its HTTP parser. If the parser kept running, it would spend up to 15 ms on each 64 KiB
- * of buffered requests.
+ * Destroys the socket and stops its HTTP parser, which would otherwise create up to 50 more requests from the current
+ * slice of input.
  *
  * No public API stops the parser, so this function replaces the internal `onIncoming` callback. Node resets the
  * callback before it reuses the parser.
@@ -28,6 +35,7 @@ export function dropConnection(
 ): void {
   log.info('closed a connection with too many pipelined requests', { client_ip: socket.remoteAddress })
   if (socket.parser) socket.parser.onIncoming = () => STOP_PARSING
+  discardInput(socket)
   socket.destroy()
 }
 
@@ -39,7 +47,8 @@ export const LINGER_MS = 500
  * outside of Express.
  */
 export function rejectConnection(socket: Socket, log: LogBudget, code: ProblemCode, detail?: string): void {
-  // The connection was already rejected. After a parse error, Node reports a new error for every further chunk.
+  discardInput(socket)
+  // The connection was already rejected. Node reports another error if the client disconnects in mid-request.
   if (socket.writableEnded) return
   if (!socket.writable) return void socket.destroy()
   const { status } = problemKind(code)

@@ -82,12 +82,23 @@ describe("a node's HTTP server", () => {
     expect(await sendRaw('GET /members HTTP/1.1\r\nHost:\r\n\r\n')).toMatch(/^HTTP\/1.1 421 /)
   })
 
-  it('closes a connection that sends oversized headers or invalid HTTP', async () => {
-    expect(
-      await sendRaw(`GET / HTTP/1.1\r\nHost: localhost\r\nX: ${'x'.repeat(MAX_HEADER_BYTES)}\r\n\r\n`),
-    ).toBe('')
-    expect(await sendRaw('GET / nonsense\r\n\r\n')).toBe('')
+  it.each([
+    [
+      'oversized headers',
+      `GET / HTTP/1.1\r\nX: ${'x'.repeat(MAX_HEADER_BYTES)}\r\n\r\n`,
+      'headers_too_large',
+    ],
+    ['too many headers', `GET / HTTP/1.1\r\n${'a:\r\n'.repeat(101)}\r\n`, 'headers_too_large'],
+    ['invalid HTTP', 'GET / nonsense\r\n\r\n', 'invalid_request'],
+  ])('[HTTP-1520] sends an error and closes a connection that sends %s', async (_what, bytes, code) => {
+    expect(await sendRaw(bytes)).toContain(`"code":"${code}"`)
     await api().get('/members').expect(200)
+  })
+
+  it('[HTTP-1523] does not run a pipelined request, which would get no response', async () => {
+    const head = 'HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 1\r\n\r\n'
+    await sendRaw(`PUT /keys/a ${head}1PUT /keys/b ${head}2`)
+    expect([...node.values.keys()]).toEqual(['a'])
   })
 
   it('closes idle connections to make room for others', async () => {

@@ -14,6 +14,9 @@ export function defaultHeaders(extra: Readonly<Record<string, string>> = {}): Re
   }
 }
 
+/** Express would parse 1,000 parameters and silently drop the rest, and validating that many takes milliseconds. */
+export const MAX_QUERY_PARAMETERS = 100
+
 /** Rejects requests that are invalid on every route, even though Node's parser accepts them. */
 export function checkRequest(maxUrlLength: number): RequestHandler {
   return (req, _res, next) => {
@@ -35,6 +38,11 @@ export function checkRequest(maxUrlLength: number): RequestHandler {
       throw new RequestRejectedError(
         'uri_too_long',
         `the URL must be at most ${maxUrlLength} characters long`,
+      )
+    if (hasTooManyParameters(url))
+      throw new RequestRejectedError(
+        'uri_too_long',
+        `the URL must have at most ${MAX_QUERY_PARAMETERS} query parameters`,
       )
     if (!url.startsWith('/'))
       throw new RequestRejectedError('invalid_request', 'the request target must be a path or an HTTP URL')
@@ -62,6 +70,11 @@ export function checkHost(allowed: AllowedHosts): RequestHandler {
 
 function countHeader({ rawHeaders }: IncomingMessage, name: string): number {
   return rawHeaders.filter((entry, index) => index % 2 === 0 && entry.toLowerCase() === name).length
+}
+
+function hasTooManyParameters(url: string): boolean {
+  const start = url.indexOf('?')
+  return start >= 0 && url.slice(start).split('&', MAX_QUERY_PARAMETERS + 1).length > MAX_QUERY_PARAMETERS
 }
 
 function isValidEncoding(url: string): boolean {

@@ -6,7 +6,7 @@ import { closeServers, serve, testApp } from '../test-app.ts'
 
 afterEach(closeServers)
 
-const MAX_URL_LENGTH = 100
+const MAX_URL_LENGTH = 300
 
 const { app } = testApp((routes) =>
   routes
@@ -22,12 +22,15 @@ async function get(target: string, headers = 'Host: localhost\r\n') {
 }
 
 describe('checkRequest', () => {
-  it.each(['/ok', '/ok?', 'http://localhost/ok', 'HTTP://localhost:1/ok?x=1', '/ok?'.padEnd(100, 'a')])(
-    'accepts the target %s',
-    async (target) => {
-      expect(await get(target)).toEqual([200, undefined])
-    },
-  )
+  it.each([
+    '/ok',
+    '/ok?',
+    'http://localhost/ok',
+    'HTTP://localhost:1/ok?x=1',
+    '/ok?'.padEnd(MAX_URL_LENGTH, 'a'),
+  ])('accepts the target %s', async (target) => {
+    expect(await get(target)).toEqual([200, undefined])
+  })
 
   it.each([
     '/%',
@@ -46,6 +49,11 @@ describe('checkRequest', () => {
 
   it.each(['/', '/ok?'])('[HTTP-13] rejects a target that starts with %s and is too long', async (start) => {
     expect(await get(start.padEnd(MAX_URL_LENGTH + 1, 'a'))).toEqual([414, 'uri_too_long'])
+  })
+
+  it('[HTTP-1521] accepts 100 query parameters, and rejects more', async () => {
+    expect(await get(`/ok?${'a&'.repeat(99)}a`)).toEqual([200, undefined])
+    expect(await get(`/ok?${'a&'.repeat(100)}a`)).toEqual([414, 'uri_too_long'])
   })
 
   it.each([

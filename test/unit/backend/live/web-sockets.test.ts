@@ -1,0 +1,120 @@
+import type { Socket } from 'node:net'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
+import { WebSocket } from 'ws'
+import { CLOSE, MAX_MESSAGE_BYTES } from '#src/backend/live/protocol.ts'
+import { acceptWebSocket } from '#src/backend/live/web-sockets.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import { type HttpServer, listen } from '#src/platform/http/listen.ts'
+import { Wire } from '#support/e2e/http-wire.ts'
+import { CLOSE_FRAME, TEXT_FRAME } from '#support/e2e/websocket-frames.ts'
+import { eventually } from '#support/eventually.ts'
+
+const HANDSHAKE = [
+  'GET / HTTP/1.1',
+  'Connection: Upgrade',
+  'Upgrade: websocket',
+  'Sec-WebSocket-Version: 13',
+  `Sec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}`,
+  '\r\n',
+].join('\r\n')
+const PING_FRAME = 0x89
+const PONG_FRAME = 0x8a
+const FIRST_FRAGMENT = 0x01
+const LAST_FRAGMENT = 0x80
+const POLICY_VIOLATION = 1008
+const MASK = [0, 0, 0, 0]
+
+const oneByteFrame = (firstByte: number) => [firstByte, 0x81, ...MASK, 0x78]
+const longHeader = (length: number) => Buffer.from([TEXT_FRAME, 0xfe, length >> 8, length, ...MASK])
+
+let server: HttpServer
+let wire: Wire
+let messages: string[]
+let accepted: PromiseWithResolvers<Socket>
+let closed: PromiseWithResolvers<void>
+
+beforeEach(async () => {
+  messages = []
+  accepted = Promise.withResolvers()
+  closed = Promise.withResolvers()
+  const listener = { message: (text: string) => void messages.push(text), pong() {}, closed: closed.resolve }
+  server = await listen(
+    (req, res) => {
+      acceptWebSocket(req, res, () => listener)
+      accepted.resolve(req.socket)
+    },
+    { host: '127.0.0.1', port: 0, log: silentLogger, shouldUpgrade: () => true },
+  )
+  wire = new Wire(server.port)
+  wire.socket.setNoDelay()
+})
+
+afterEach(() => {
+  jest.restoreAllMocks()
+  return server.close(0)
+})
+
+function closeCode(): number | undefined {
+  const bytes = Buffer.from(wire.received, 'latin1')
+  const start = bytes.indexOf(CLOSE_FRAME)
+  return start < 0 ? undefined : bytes.readUInt16BE(start + 2)
+}
+
+const FLOODS: [name: string, event: string, frames: number[]][] = [
+  ['one-byte messages', 'message', oneByteFrame(TEXT_FRAME)],
+  ['fragments', 'message', [...oneByteFrame(FIRST_FRAGMENT), ...oneByteFrame(LAST_FRAGMENT)]],
+  ['pings', 'ping', oneByteFrame(PING_FRAME)],
+  ['pongs', 'pong', oneByteFrame(PONG_FRAME)],
+]
+
+it.each(FLOODS.flatMap((flood) => ['with', 'after'].map((when) => [when, ...flood] as const)))(
+  '[LIVE-1524] a flood that arrives %s the handshake is not parsed to its end: %s',
+  async (when, _name, event, frames) => {
+    // A stopped clock keeps the rate limit from refilling on a slow machine.
+    const nowMs = performance.now()
+    jest.spyOn(performance, 'now').mockReturnValue(nowMs)
+    const emit = jest.spyOn(WebSocket.prototype, 'emit')
+    const flood = Buffer.alloc(9_000 * frames.length, Buffer.from(frames))
+    wire.socket.cork()
+    wire.write(HANDSHAKE, when === 'with' ? flood : '').socket.uncork()
+    const socket = await accepted.promise
+    if (when === 'after') wire.write(flood)
+
+    expect(await eventually('the close frame arrives', closeCode)).toBe(CLOSE.tooManyMessages)
+    // When a socket closes, `ws` parses the input that is still buffered.
+    socket.destroy()
+    await closed.promise
+    const parsed = emit.mock.calls.filter(([name]) => name === event).length
+    expect(parsed).toBeGreaterThan(0)
+    expect(parsed).toBeLessThan(300)
+  },
+)
+
+it('[LIVE-1524] the rest of a flood is not read', async () => {
+  wire.write(HANDSHAKE, Buffer.alloc(7_000_000, Buffer.from(oneByteFrame(TEXT_FRAME))))
+  const socket = await accepted.promise
+  await eventually('the close frame arrives', closeCode)
+  for (let turn = 0; turn < 100; turn++) await nextTurn()
+  expect(socket.bytesRead).toBeLessThan(500_000)
+})
+
+it('[LIVE-1524] the largest messages arrive intact and in order', async () => {
+  const texts = ['a', 'b', 'c', 'd', 'e'].map((letter) => letter.repeat(MAX_MESSAGE_BYTES))
+  wire.write(HANDSHAKE, ...texts.flatMap((text) => [longHeader(text.length), text]))
+  await eventually('the messages arrive', () => messages.length === texts.length)
+  expect(messages).toEqual(texts)
+})
+
+it('[LIVE-1524] a frame that arrives one byte at a time closes the socket', async () => {
+  const length = 300
+  wire.write(HANDSHAKE, longHeader(length))
+  const socket = await accepted.promise
+  for (let sent = 0; sent < length; sent++) {
+    wire.write('x')
+    while (socket.bytesRead < wire.socket.bytesWritten && !socket.destroyed) await nextTurn()
+  }
+
+  await eventually('the server has reacted', () => closeCode() ?? messages[0])
+  expect([closeCode(), messages]).toEqual([POLICY_VIOLATION, []])
+})
