@@ -117,7 +117,8 @@ function loggedRequests(server: BackgroundProcess): { path: string; request_id: 
 }
 
 it('[DOC-1560, PLC-1560, REG-1560, OPS-1560] the basic variables, requests and queries work in order', async () => {
-  // A single server creates the schema, and hosts sessions itself.
+  // A single server adopts the existing table, and hosts sessions itself.
+  await cqlsh(SCHEMA)
   const main = await npmStart(MAIN)
   expect(await curl('http://localhost:8080/health')).toMatchObject({ status: 200, text: '{"status":"ok"}' })
   const alone = await start('{"user_id": "alone"}')
