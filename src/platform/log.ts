@@ -93,13 +93,15 @@ class LineBuffer {
 }
 
 /**
- * If stdout is a pipe, reopens it in non-blocking mode (Linux only). A blocking write to a full pipe would hang a
- * thread in Node's thread pool and prevent Node from exiting. Reopening does not affect other processes that share the
- * pipe.
+ * Makes stdout non-blocking. A blocking write to a reader that has stalled would hang a thread in Node's thread pool,
+ * and prevent Node from exiting. A pipe is reopened (Linux only), which does not affect other processes that share it.
  */
 function openStdout(): number {
   try {
-    if (!fstatSync(STDOUT).isFIFO()) return STDOUT
+    const stats = fstatSync(STDOUT)
+    // A socket, such as journald's, cannot be reopened. Node makes it non-blocking when it creates `process.stdout`.
+    if (stats.isSocket()) return process.stdout.fd
+    if (!stats.isFIFO()) return STDOUT
     return openSync(`/proc/self/fd/${STDOUT}`, constants.O_WRONLY | constants.O_NONBLOCK)
   } catch {
     return STDOUT

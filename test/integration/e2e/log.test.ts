@@ -1,5 +1,6 @@
 import { afterAll, describe, expect, it } from '@jest/globals'
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { closeSync, constants, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -94,6 +95,23 @@ describe('the log', () => {
         expect(run(SERVER, writer)).toMatchObject({ status: 0, stderr: 'goes on' })
         closeSync(writer)
         closeSync(reader)
+      },
+    )
+
+    itNeeding('Linux')(
+      '[TEL-6] does not keep a crashed server from exiting if it is a stalled socket',
+      async () => {
+        const source = `
+        const { logger } = (await import(${LOG})).createLog('info', {})
+        logger.info('x'.repeat(8_000_000))
+        setTimeout(() => { throw new Error('a bug') }, 100)`
+        // Node connects a child's stdout with a socket, as journald does. This test never reads from it.
+        const child = spawn(process.execPath, ['--input-type=module', '--eval', source], {
+          stdio: ['ignore', 'pipe', 'ignore'],
+          timeout: HANGING_MS,
+          killSignal: 'SIGKILL',
+        })
+        expect(await once(child, 'exit')).toEqual([1, null])
       },
     )
 
