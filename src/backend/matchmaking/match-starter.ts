@@ -102,7 +102,7 @@ export class MatchStarter {
 
       let seating: Seating | undefined
       const decide = (match: Match, nowMs: number) => {
-        seating = { match, rejected: [], turnedAway: [] }
+        seating = { match, rejected: [], unseated: [] }
         if (match.rosterVersion !== rosterVersion || !isActive(match)) return match
 
         for (const group of claimed) seating = seatGroup(seating, group, rules, nowMs)
@@ -114,8 +114,8 @@ export class MatchStarter {
       const written = await background.withTimeout('high', (deadline) =>
         localMatches.change(matchId, { decide }, deadline),
       )
-      const { rejected = [], turnedAway = [] } = seating ?? {}
-      for (const offer of turnedAway) failedJoins.failed(offer)
+      const { rejected = [], unseated = [] } = seating ?? {}
+      for (const offer of unseated) failedJoins.failed(offer)
       await Promise.all(rejected.map(({ offer, reason }) => this.#rejectJoin(offer, reason)))
       return written
     })

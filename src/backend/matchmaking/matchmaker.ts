@@ -28,10 +28,8 @@ export const MAX_OFFERS_PER_QUEUE = 200_000
 /** Lower, so that free seats cannot crowd out the tickets that would fill them. */
 const MAX_VACANCIES_PER_QUEUE = MAX_OFFERS_PER_QUEUE / 2
 const MAX_BLOCKING_MS = 10
-/** The longest time that a ticket waits for a seat in matches that are still starting. */
-const MAX_HOLD_MS = 3_000
-/** After a ticket has waited that long in vain, no ticket in its queue waits for a starting match for this long. */
-const HOLD_PAUSE_MS = 60_000
+/** How long a queue's tickets wait for starting matches while no running match seats anyone. It covers a slow allocation. */
+const MAX_HOLD_MS = 15_000
 
 export interface MatchmakerDeps {
   readonly queues: Queues
@@ -51,8 +49,6 @@ interface Lease {
   readonly offer: Offer | Vacancy
   expiresAtMs: number
   readonly isClaimed: boolean
-  /** When the ticket first waited for a seat in a starting match. It outlasts a claim that fails. */
-  heldAtMs?: number | undefined
 }
 
 interface QueueState {
@@ -60,7 +56,8 @@ interface QueueState {
   readonly leases: Map<string, Lease>
   nextRoundAtMs: number
   lastStartAtMs: number
-  holdsResumeAtMs: number
+  /** Since when matches with free seats have kept starting, without any seat of a running match being filled. */
+  holdingSinceMs?: number | undefined
 }
 
 /**
@@ -111,7 +108,7 @@ export class Matchmaker {
       known ||
       state.leases.size < (isVacancy(offer) ? MAX_VACANCIES_PER_QUEUE : MAX_OFFERS_PER_QUEUE)
     ) {
-      state.leases.set(key, { offer, expiresAtMs, isClaimed: false, heldAtMs: known?.heldAtMs })
+      state.leases.set(key, { offer, expiresAtMs, isClaimed: false })
       if (!known || !isVacancy(offer)) state.nextRoundAtMs = 0
     }
   }
@@ -143,17 +140,25 @@ export class Matchmaker {
     for (const fill of fills) {
       const { vacancy, groups, freeSeats } = fill
       if (state.leases.get(offerKey(vacancy))?.isClaimed !== false || this.#availableClaims <= 0) continue
-      this.#claim(state, groups.flat(), () => this.#deps.starter.fill(fill), { ...vacancy, freeSeats })
+      this.#claim(state, groups.flat(), () => this.#fill(state, fill), { ...vacancy, freeSeats })
     }
     return new Set(fills.flatMap(({ groups }) => groups.flat()))
+  }
+
+  async #fill(state: QueueState, fill: Fill): Promise<Match | undefined> {
+    const match = await this.#deps.starter.fill(fill)
+    // A match that has closed backfill since its offer seats nobody, which must not count.
+    const userIds = new Set(fill.groups.flat().map(({ userId }) => userId))
+    if (match?.members.some(({ userId }) => userIds.has(userId))) state.holdingSinceMs = undefined
+    return match
   }
 
   /**
    * Returns the tickets that wait for a seat in a match that is still starting, instead of starting another match.
    *
    * That seat may never be offered, for example if the game server closes backfill at once. Ann, who has the oldest
-   * ticket, would then wait for one starting match after another, while newer players start them. A limit on her wait
-   * alone would make most players wait that long, so the whole queue stops waiting for a while.
+   * ticket, would then wait for one starting match after another, while newer players start them. So after 15 seconds
+   * in which no running match has seated anyone, the queue stops holding tickets until one does.
    */
   async #holdTickets(
     state: QueueState,
@@ -161,17 +166,11 @@ export class Matchmaker {
     seated: ReadonlySet<Offer>,
   ): Promise<ReadonlySet<Offer>> {
     const nowMs = this.#deps.runtime.monotonicNowMs()
-    if (nowMs < state.holdsResumeAtMs) return new Set()
+    state.holdingSinceMs = starting.length > 0 ? (state.holdingSinceMs ?? nowMs) : undefined
+    if (nowMs - (state.holdingSinceMs ?? nowMs) >= MAX_HOLD_MS) return new Set()
 
     const fills = await this.#findSeats(state, starting, seated)
-    const held = fills.flatMap(({ groups }) => groups.flat())
-    for (const offer of held) {
-      const lease = state.leases.get(offerKey(offer))
-      if (!lease) continue
-      lease.heldAtMs ??= nowMs
-      if (nowMs - lease.heldAtMs >= MAX_HOLD_MS) state.holdsResumeAtMs = nowMs + HOLD_PAUSE_MS
-    }
-    return new Set(held)
+    return new Set(fills.flatMap(({ groups }) => groups.flat()))
   }
 
   async #findSeats(
@@ -239,10 +238,8 @@ export class Matchmaker {
     if (offers.some((offer) => state.leases.get(offerKey(offer))?.offer !== offer)) return
     state.lastStartAtMs = this.#deps.runtime.monotonicNowMs()
     const expiresAtMs = state.lastStartAtMs + CLAIM_MEMORY_MS
-    for (const offer of vacancy ? [...offers, vacancy] : offers) {
-      const key = offerKey(offer)
-      state.leases.set(key, { ...state.leases.get(key), offer, expiresAtMs, isClaimed: true })
-    }
+    for (const offer of vacancy ? [...offers, vacancy] : offers)
+      state.leases.set(offerKey(offer), { offer, expiresAtMs, isClaimed: true })
     this.#claimsInFlight += offers.length
     void write().then((match) => {
       this.#claimsInFlight -= offers.length
@@ -269,7 +266,7 @@ export class Matchmaker {
 }
 
 function initialState(queue: Queue): QueueState {
-  return { queue, leases: new Map(), nextRoundAtMs: 0, lastStartAtMs: 0, holdsResumeAtMs: 0 }
+  return { queue, leases: new Map(), nextRoundAtMs: 0, lastStartAtMs: 0 }
 }
 
 /** Returns the matches that have a free seat. */

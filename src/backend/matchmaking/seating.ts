@@ -15,7 +15,7 @@ export interface Seating {
   /** The tickets to close once their claims are void. */
   readonly rejected: readonly { readonly offer: Offer; readonly reason: string }[]
   /** The newcomers whom the rules did not seat, whether or not their tickets stay in the queue. */
-  readonly turnedAway: readonly Offer[]
+  readonly unseated: readonly Offer[]
 }
 
 /** Seats all of a group from the queue, or none of it. The vacancy may be stale, so the match is checked again. */
@@ -37,8 +37,7 @@ export function seatGroup(
     const next = rules.join(match, members)
     return { ...seating, match: isRunningWithRules(next) ? { ...next, rejectedJoinCount: undefined } : next }
   } catch (error) {
-    if (error instanceof RulesThrottledError)
-      return { ...seating, turnedAway: [...seating.turnedAway, ...group] }
+    if (error instanceof RulesThrottledError) return { ...seating, unseated: [...seating.unseated, ...group] }
     return rejectOrExclude(seating, group, error)
   }
 }
@@ -51,14 +50,14 @@ function rejectOrExclude(seating: Seating, group: readonly Offer[], error: unkno
   const { rejectedJoinCount = 0, excludedUserHashes = [] } = match
   // A player whom this match does not take back can still play in another one.
   const isReturn = group.some(({ userId }) => findMember(match, userId))
-  const turnedAway = isReturn ? seating.turnedAway : [...seating.turnedAway, ...group]
+  const unseated = isReturn ? seating.unseated : [...seating.unseated, ...group]
   if (error instanceof RulesRejectedError && !isReturn && rejectedJoinCount < MAX_REJECTED_JOINS)
     return {
       match: { ...match, rejectedJoinCount: rejectedJoinCount + 1 },
       rejected: [...rejected, ...group.map((offer) => ({ offer, reason: error.message }))],
-      turnedAway,
+      unseated,
     }
 
   const hashes = [...excludedUserHashes, ...group.map(({ userId }) => fnv1a(userId))]
-  return { match: { ...match, excludedUserHashes: hashes.slice(-MAX_EXCLUDED_USERS) }, rejected, turnedAway }
+  return { match: { ...match, excludedUserHashes: hashes.slice(-MAX_EXCLUDED_USERS) }, rejected, unseated }
 }

@@ -192,13 +192,13 @@ it.each([
 describe('while players keep arriving', () => {
   const STEP_MS = 100
 
-  /** A player arrives every 200 ms for 12 seconds. Returns their median and longest wait for a running match. */
-  async function measureWaits({ connect, put, advance }: ReturnType<typeof setUp>) {
-    const players = names(60).map((userId) => ({ userId, feed: connect(userId), waitedMs: 0 }))
+  /** The players arrive 200 ms apart. Returns their median and longest wait for a running match. */
+  async function measureWaits({ connect, put, advance }: ReturnType<typeof setUp>, count = 60) {
+    const players = names(count).map((userId) => ({ userId, feed: connect(userId), waitedMs: 0 }))
     const isPlaying = ({ feed }: (typeof players)[number]) =>
       (feed.latest()?.['match'] as { status: string } | undefined)?.status === 'running'
 
-    for (let step = 0; step < 200; step++) {
+    for (let step = 0; step < 2 * count + 80; step++) {
       const newest = players[step / 2]
       if (newest) void put(newest.userId)
       await advance(STEP_MS)
@@ -208,7 +208,7 @@ describe('while players keep arriving', () => {
     return { medianMs: waitsMs[players.length / 2], longestMs: waitsMs.at(-1) }
   }
 
-  it('[TABLE-1504] a game server that closes backfill at once delays only the first few of them', async () => {
+  it('[TABLE-1504] a game server that closes backfill at once delays only the first of them', async () => {
     const table = setUp({ rules: undefined, allocator: ALLOCATOR })
     const { faults, runtime, matchOf } = table
     faults.allocate = async (_url, request) => {
@@ -217,9 +217,17 @@ describe('while players keep arriving', () => {
       return READY
     }
 
-    const { medianMs, longestMs } = await measureWaits(table)
+    const { medianMs, longestMs } = await measureWaits(table, 200)
     expect(medianMs).toBeLessThan(5_000)
-    expect(longestMs).toBeLessThan(11_000)
+    expect(longestMs).toBeLessThan(30_000)
+  })
+
+  it('[TABLE-1504] a slow allocation does not give each of them a game server', async () => {
+    const table = setUp({ rules: undefined, allocator: ALLOCATOR, teamSize: 10, minPlayers: 1 })
+    table.faults.allocate = () => table.runtime.sleep(6_000).then(() => READY)
+    await table.arrive(names(60), 200)
+    await table.advance(10_000)
+    expect((await table.countByMatch(names(60))).length).toBeLessThanOrEqual(9)
   })
 
   it('[TABLE-1504] the oldest tickets get the seats of running matches, and do not wait for starting ones', async () => {
