@@ -269,7 +269,7 @@ export interface Member {
   readonly moveTimesMs?: readonly number[]
   /** The member's most recent moves that had an ID, each with the state version that it was applied to. */
   readonly moveIds?: readonly (readonly [id: string, stateVersion: number])[]
-  /** The state version of the last move that was dropped from `moveIds`, or with an earlier claim of this player. */
+  /** The state version of the player's last move whose ID is no longer stored, in `moveIds` or in an earlier claim. */
   readonly forgottenVersion?: number
   /** In a public asynchronous match, whether the member has made a move that counts as playing. If it is absent, any move counts. */
   readonly hasPlayed?: boolean

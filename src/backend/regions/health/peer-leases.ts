@@ -80,7 +80,7 @@ export class PeerLeases {
     return (this.#runs.get(runId)?.missedRenewals ?? 0) >= STOPPED_AFTER_RENEWALS
   }
 
-  /** Returns how often this server has renewed its own lease since it first read this one. */
+  /** Returns how often this server has renewed its own lease while the peer's `lease` has stayed unchanged. */
   missedRenewals(lease: ServerLease): number {
     const run = this.#runs.get(runIdOf(lease))
     return run?.lease.renewedAt === lease.renewedAt ? run.missedRenewals : 0

@@ -9,7 +9,7 @@ const HOUR_MS = 3_600_000
 
 it('a server without matches keeps the same total as its peer, although the time jumps away and back', async () => {
   const { runtime, advance, setClock } = manualRuntime()
-  const background = new BackgroundWork(runtime, silentLogger)
+  const background = new BackgroundWork(runtime, silentLogger, undefined)
   const deps = { queues: testQueues({ isAsync: true }), store: memoryMatchStore(), background, runtime }
   const [busy, idle] = [new Downtime(deps), new Downtime(deps)]
   for (const downtime of [busy, idle]) downtime.start()
