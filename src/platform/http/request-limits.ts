@@ -20,7 +20,7 @@ const pieceCredits = new WeakMap<Socket, number>()
 
 /**
  * Recent versions of Node reject a request as soon as it exceeds this count, but older ones silently drop the extra
- * headers. The count leaves room for one more header, so that `hasTooManyHeaders` notices that.
+ * headers. The count leaves room for one more header, so that `hasTooManyHeaders` can detect such a request.
  */
 export function limitHeaderCount(server: Server): void {
   server.maxHeadersCount = MAX_HEADERS + 1

@@ -29,7 +29,10 @@ export function discardInput(socket: Socket): void {
   socket.removeAllListeners('data').resume()
 }
 
-/** Like `discardInput`, but also stops reading. `pause` would keep the slices, and `ws` parses those when it closes. */
+/**
+ * Like `discardInput`, but also stops reading. Pausing the socket is not enough, because it would buffer the remaining
+ * slices, and `ws` parses a socket's buffer when the socket closes.
+ */
 export function stopReading(socket: Socket): void {
   discardInput(socket)
   socket.push = () => false

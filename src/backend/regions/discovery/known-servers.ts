@@ -66,8 +66,8 @@ export class KnownServers {
       const running = [...this.#entries.values()].filter(
         (entry) => entry.descriptor.region === region && this.#isAuthenticatedAndRunning(entry),
       )
-      // Someone has registered a server by hand, although it registers itself. That succeeds, but it does not count as
-      // a heartbeat, because a stranger could then keep a dead server available.
+      // An operator has manually registered a server that already registers itself. The request succeeds, but it does
+      // not count as a heartbeat, because a stranger could then keep a dead server available.
       const sameUrl = running.find((entry) => entry.descriptor.baseUrl === baseUrl)
       if (sameUrl) return this.#toInstance(sameUrl)
       const sameInstance = running.find((entry) => entry.descriptor.instance === instance)

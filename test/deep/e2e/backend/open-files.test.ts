@@ -11,15 +11,27 @@ import { ENTRY, ServerProcess } from '#support/server-process.ts'
 const OPEN_FILE_LIMIT = 600
 const HEALTH = 'GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n'
 
-const folder = mkdtempSync(join(tmpdir(), 'gamemesh-open-files-'))
 const sockets: Socket[] = []
+let folder: string
 let server: ServerProcess
 
 afterEach(async () => {
-  for (const socket of sockets) socket.destroy()
+  for (const socket of sockets.splice(0)) socket.destroy()
   await server.kill()
   rmSync(folder, { recursive: true })
 })
+
+async function startServer(settings: Record<string, string> = {}): Promise<void> {
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-open-files-'))
+  server = new ServerProcess({
+    name: 'server',
+    folder,
+    args: [ENTRY, 'serve'],
+    env: { HOST: '127.0.0.1', PORT: String(await freePorts(1)), STORAGE: 'embedded', ...settings },
+    under: ['sh', '-c', `ulimit -n ${OPEN_FILE_LIMIT} && exec "$@"`, 'sh'],
+  })
+  await server.waitUntilReady()
+}
 
 /** Sends a request on a new connection, which stays open. Returns the status, or `dropped`. */
 function send(request: string): Promise<string> {
@@ -50,14 +62,7 @@ const openWebSocket = (sessionId: string) =>
 itNeeding('Linux')(
   '[HTTP-1581] neither idle connections nor WebSockets use up a low limit on open files',
   async () => {
-    server = new ServerProcess({
-      name: 'server',
-      folder,
-      args: [ENTRY, 'serve'],
-      env: { HOST: '127.0.0.1', PORT: String(await freePorts(1)), STORAGE: 'embedded' },
-      under: ['sh', '-c', `ulimit -n ${OPEN_FILE_LIMIT} && exec "$@"`, 'sh'],
-    })
-    await server.waitUntilReady()
+    await startServer()
 
     for (let index = 0; index < OPEN_FILE_LIMIT; index++) expect(await send(HEALTH)).toBe('200')
 
@@ -70,5 +75,16 @@ itNeeding('Linux')(
     await eventually('the evictions are logged', () => /too many connections/.test(server.log()))
     expect(server.log()).toMatch(/"limit":216,"remedy":"raise .*too many connections/)
     expect(server.log()).toMatch(/"remedy":"raise .*allows only 108 of the 16000 MAX_WEBSOCKETS/)
+  },
+)
+
+itNeeding('Linux')(
+  '[HTTP-1581] anonymous WebSockets that never finish closing do not lock out other clients',
+  async () => {
+    await startServer({ PLAYER_KEY: 'k'.repeat(32) })
+
+    for (let index = 0; index < OPEN_FILE_LIMIT; index++)
+      expect(await openWebSocket(crypto.randomUUID())).toBe('101')
+    expect(await send(HEALTH)).toBe('200')
   },
 )

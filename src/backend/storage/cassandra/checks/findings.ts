@@ -3,7 +3,7 @@ import type { CassandraOptions } from '../options.ts'
 
 /** One result of a check. Servers log findings at startup, and `gamemesh doctor` prints them. */
 export interface Finding {
-  /** Only an error makes `doctor` exit with status 1. Only `findUnmetLevel` prevents a server from starting. */
+  /** An error makes `doctor` exit with status 1. Servers still start, unless a consistency level can never be met. */
   readonly severity: 'ok' | 'note' | 'warn' | 'error'
   readonly message: string
   readonly remedy?: string
