@@ -7,7 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import { GRACE_MS } from '#src/backend/regions/outages/outages.ts'
 import { itNeeding } from '#support/needs.ts'
-import { duringFlood, expectRestartRefund, measurePause, startTimedMatch } from './timed-match.ts'
+import {
+  duringFlood,
+  expectRestartRefund,
+  floodWithMessages,
+  measurePause,
+  startTimedMatch,
+} from './timed-match.ts'
 
 const LOCK_HOLDER = join(import.meta.dirname, '../../../support/lock-holder.ts')
 const FLOOD_MS = 20_000
@@ -34,6 +40,21 @@ describe('the match clock during a flood without a token', () => {
       const { minPausedMs } = await measurePause(match, `a flood of ${path}`)
       expect(minPausedMs).toBeLessThan(CLOCK_ERROR_MS)
     })
+
+  itNeeding('Linux')('[MATCH-1600] keeps running if tiny messages flood another server too', async () => {
+    await using match = await startTimedMatch({}, ['eu'])
+    const [main, eu] = match.servers
+    if (!main || !eu) throw new Error('two servers start')
+    if (process.getuid?.() === 0)
+      for (const { child } of [main, eu]) setPriority(Number(child.pid), constants.priority.PRIORITY_HIGH)
+
+    await duringFlood(main, '/missing', async () => {
+      for (const endMs = Date.now() + FLOOD_MS; Date.now() < endMs;) await floodWithMessages(eu)
+    })
+
+    const { minPausedMs } = await measurePause(match, 'a flood of two servers')
+    expect(minPausedMs).toBeLessThan(CLOCK_ERROR_MS)
+  })
 
   itNeeding('Linux')('[MATCH-207] stands still while the server is frozen', async () => {
     await using match = await startTimedMatch({ GAME_DIR })

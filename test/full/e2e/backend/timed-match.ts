@@ -1,4 +1,5 @@
 // Measures from outside a server how long a match's clock has stood still.
+import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { connect as connectSocket, type Socket } from 'node:net'
 import { join } from 'node:path'
@@ -15,6 +16,7 @@ const RULES = `export const reduce = (state, event, { nowMs }) => ({ state: nowM
 export const view = (state) => state`
 
 const FLOOD_CONNECTIONS = 4_000
+const FLOOD_SOCKETS = 700
 /** The part of the turn that passes before a restart. It is longer than the margin, so a refund of it fails the test. */
 const THINKING_MS = 10_000
 /** A pause starts at the last lease renewal or probe before the fault. */
@@ -110,6 +112,30 @@ export async function duringFlood({ port }: ServerProcess, path: string, work: (
   hasStarted = true
   for (const socket of sockets) socket.write(get(path))
   await work()
+}
+
+/** Opens hundreds of WebSockets without a token, and sends 64 KiB of one-byte messages on each. */
+export async function floodWithMessages({ port }: ServerProcess): Promise<void> {
+  const handshake =
+    `GET /game/sessions/${crypto.randomUUID()}/live HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\n` +
+    'Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n'
+  // A final text frame with a length of one, a mask of zeros, and the letter "a"
+  const frame = Buffer.from([0x81, 0x81, 0, 0, 0, 0, 0x61])
+  const frames = Buffer.alloc(frame.length * 9_000, frame)
+
+  const sockets = Array.from({ length: FLOOD_SOCKETS }, () =>
+    connectSocket(port, '127.0.0.1').on('error', () => {}),
+  )
+  using cleanup = new DisposableStack()
+  cleanup.defer(() => sockets.forEach((socket) => socket.destroy()))
+  await Promise.allSettled(
+    sockets.map((socket) => {
+      socket.write(handshake)
+      return once(socket, 'data')
+    }),
+  )
+  for (const socket of sockets) socket.write(frames)
+  await sleep(1_000)
 }
 
 /** Waits for the end of any grace period, and measures the pause. */
