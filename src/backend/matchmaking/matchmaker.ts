@@ -121,11 +121,15 @@ export class Matchmaker {
       if (nowMs < state.nextRoundAtMs) continue
       state.nextRoundAtMs = nowMs + IDLE_ROUND_INTERVAL_MS
       for (const [key, { expiresAtMs }] of state.leases) if (expiresAtMs <= nowMs) state.leases.delete(key)
-      // Both lists are taken at once, because a match can finish starting while a round is paused.
+      // All lists are taken at once, because a round can pause. A match can then finish starting, and a ticket that
+      // arrives must not start a match before it has been offered the free seats.
       const { running, starting } = openMatches(state)
-      const seated = await this.#fillMatches(state, running)
-      const reserved = seated.union(await this.#holdTickets(state, starting, seated))
-      const proposals = reserved.size + (await this.#startMatches(state, reserved))
+      const waiting = this.waiting(state.queue.name)
+      const seated = await this.#fillMatches(state, running, waiting)
+      const unseated = waiting.filter((offer) => !seated.has(offer))
+      const held = await this.#holdTickets(state, starting, unseated)
+      const remaining = unseated.filter((offer) => !held.has(offer))
+      const proposals = seated.size + held.size + (await this.#startMatches(state, remaining))
       // The round may have stopped early at the claim limit, so run the next round soon.
       if (proposals > 0 || this.#availableClaims <= 0) state.nextRoundAtMs = 0
     }
@@ -135,8 +139,12 @@ export class Matchmaker {
    * Returns the tickets for which a running match has a seat. A match gets one write at a time, so some of them wait for
    * a later round. Backfill needs no game server, so it continues while the allocator is failing or full.
    */
-  async #fillMatches(state: QueueState, running: readonly Vacancy[]): Promise<ReadonlySet<Offer>> {
-    const fills = await this.#findSeats(state, running, new Set())
+  async #fillMatches(
+    state: QueueState,
+    running: readonly Vacancy[],
+    waiting: readonly Offer[],
+  ): Promise<ReadonlySet<Offer>> {
+    const fills = await this.#findSeats(state, running, waiting)
     for (const fill of fills) {
       const { vacancy, groups, freeSeats } = fill
       if (state.leases.get(offerKey(vacancy))?.isClaimed !== false || this.#availableClaims <= 0) continue
@@ -163,20 +171,20 @@ export class Matchmaker {
   async #holdTickets(
     state: QueueState,
     starting: readonly Vacancy[],
-    seated: ReadonlySet<Offer>,
+    waiting: readonly Offer[],
   ): Promise<ReadonlySet<Offer>> {
     const nowMs = this.#deps.runtime.monotonicNowMs()
     state.holdingSinceMs = starting.length > 0 ? (state.holdingSinceMs ?? nowMs) : undefined
     if (nowMs - (state.holdingSinceMs ?? nowMs) >= MAX_HOLD_MS) return new Set()
 
-    const fills = await this.#findSeats(state, starting, seated)
+    const fills = await this.#findSeats(state, starting, waiting)
     return new Set(fills.flatMap(({ groups }) => groups.flat()))
   }
 
   async #findSeats(
     { queue, leases }: QueueState,
     vacancies: readonly Vacancy[],
-    seated: ReadonlySet<Offer>,
+    waiting: readonly Offer[],
   ): Promise<Fill[]> {
     const { failedJoins, regions, runtime } = this.#deps
     if (vacancies.length === 0 || this.#availableClaims <= 0) return []
@@ -187,19 +195,16 @@ export class Matchmaker {
       if (isProposed(vacancy) || leases.get(offerKey(vacancy))?.isClaimed)
         maxPlayers += vacancy.freeSeats.reduce((sum, free) => sum + free)
 
-    const offers = this.waiting(queue.name).filter(
-      (offer) => !seated.has(offer) && !failedJoins.isBackingOff(offer),
-    )
+    const offers = waiting.filter((offer) => !failedJoins.isBackingOff(offer))
     const round = backfillRound(offers, vacancies, queue, regions(), runtime.wallNowMs(), maxPlayers)
     return (await this.#run(round)) ?? []
   }
 
-  async #startMatches(state: QueueState, reserved: ReadonlySet<Offer>): Promise<number> {
+  async #startMatches(state: QueueState, waiting: readonly Offer[]): Promise<number> {
     const { starter, gameServers, failedStarts, metrics, runtime } = this.#deps
     const { queue } = state
-    const offers = this.waiting(queue.name).filter(
+    const offers = waiting.filter(
       (offer) =>
-        !reserved.has(offer) &&
         !gameServers.isFull(queue.name, offer.request.pool) &&
         !failedStarts.isBackingOff(queue.name, offer.userId),
     )

@@ -1,9 +1,11 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '#src/backend/index.ts'
 import { filterForPlayer, readTail } from '#src/backend/matches/log/match-log.ts'
+import type { MatchStore } from '#src/backend/matches/ports.ts'
 import { currentMembers, departedUserIds, MAX_MEMBERS } from '#src/backend/matches/roster.ts'
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import { toParty } from '#src/backend/matchmaking/ticket.ts'
+import type { Runtime } from '#src/base/runtime-port.ts'
 import { ALLOCATOR, createCluster, host, READY } from '#support/backend/match-cluster.ts'
 import { offer } from '#support/backend/matcher-samples.ts'
 import { directRules } from '#support/direct-rules.ts'
@@ -74,6 +76,22 @@ describe.each([0, 40, 400])('if a write takes %i ms', (writeMs) => {
   )
 })
 
+/** Stores tickets and hands them straight to the matcher, so that a test decides exactly when each one arrives. */
+function offerDirectly(server: ReturnType<typeof memoryMatchmaking>, store: MatchStore, runtime: Runtime) {
+  async function arrive(userId: string) {
+    const ticket = offer(userId)
+    const row = { version: ticket.version, data: '' }
+    await store.compareAndSet('tickets', userId, undefined, row, runtime.deadline(1_000))
+    server.receiveOffers(JSON.stringify([{ offer: ticket, isWithdrawn: false }]))
+  }
+  const matchIdOf = async (userId: string) => {
+    const row = await store.read('tickets', userId, 'local', runtime.deadline(1_000))
+    return JSON.parse(row?.data ?? '').matchId
+  }
+
+  return { arrive, matchIdOf }
+}
+
 it('[TABLE-1] a player gets a seat in a match that finishes starting while a slow round is paused', async () => {
   const { runtime, advance } = manualRuntime()
   const store = memoryMatchStore()
@@ -98,21 +116,7 @@ it('[TABLE-1] a player gets a seat in a match that finishes starting while a slo
       },
     },
   )
-  async function arrive(userId: string) {
-    const ticket = offer(userId)
-    await store.compareAndSet(
-      'tickets',
-      userId,
-      undefined,
-      { version: ticket.version, data: '' },
-      runtime.deadline(1_000),
-    )
-    server.receiveOffers(JSON.stringify([{ offer: ticket, isWithdrawn: false }]))
-  }
-  const matchIdOf = async (userId: string) => {
-    const row = await store.read('tickets', userId, 'local', runtime.deadline(1_000))
-    return JSON.parse(row?.data ?? '').matchId
-  }
+  const { arrive, matchIdOf } = offerDirectly(server, store, runtime)
 
   server.start()
   await arrive('ann')
@@ -120,6 +124,36 @@ it('[TABLE-1] a player gets a seat in a match that finishes starting while a slo
   await advance(200)
   isSlow = true
   await arrive('cat')
+  await advance(1_000)
+
+  expect(await matchIdOf('ann')).toBeDefined()
+  expect(await matchIdOf('cat')).toBe(await matchIdOf('ann'))
+})
+
+it('[TABLE-1] a player who arrives while a slow round is paused gets a free seat', async () => {
+  const { runtime, advance } = manualRuntime()
+  const store = memoryMatchStore()
+  let busyMs = 0
+  let duringPause: (() => Promise<void>) | undefined
+  const server = memoryMatchmaking(
+    {
+      ...runtime,
+      monotonicNowMs: () => runtime.monotonicNowMs() + (duringPause ? (busyMs += 10) : busyMs),
+      async sleep(ms, signal) {
+        if (ms > 0 || !duringPause) return runtime.sleep(ms, signal)
+        await duringPause()
+        duringPause = undefined
+      },
+    },
+    { queues: testQueues({ ...TABLE, minPlayers: 1 }), store },
+  )
+  const { arrive, matchIdOf } = offerDirectly(server, store, runtime)
+
+  server.start()
+  await arrive('ann')
+  await advance(200)
+  await arrive('bob')
+  duringPause = () => arrive('cat')
   await advance(1_000)
 
   expect(await matchIdOf('ann')).toBeDefined()
