@@ -155,7 +155,7 @@ export class Matchmaker {
 
   async #fill(state: QueueState, fill: Fill): Promise<Match | undefined> {
     const match = await this.#deps.starter.fill(fill)
-    // A match that has closed backfill since its offer seats nobody, which must not count.
+    // The match may have closed backfill since its offer, so only a seated player counts.
     const userIds = new Set(fill.groups.flat().map(({ userId }) => userId))
     if (match?.members.some(({ userId }) => userIds.has(userId))) state.holdingSinceMs = undefined
     return match
