@@ -1,10 +1,15 @@
 import { expect } from '@jest/globals'
 import { tmpdir } from 'node:os'
+import { setImmediate } from 'node:timers/promises'
+import { errorMessage } from '#src/base/errors.ts'
 import { readFinalState } from '#support/crash/final-state.ts'
 import { checkHistory } from '#support/crash/checker.ts'
 import { Client } from '#support/crash/client.ts'
 import { type Running, runGamemesh } from '#support/e2e/gamemesh-process.ts'
 import { eventually } from '#support/eventually.ts'
+
+/** The first lines show what broke, and the last lines show the state in which the server remained. */
+const OUTPUT_EXCERPT_LENGTH = 6_000
 
 /** One server on a data folder, with clients that record every response. */
 export class RecordedServer {
@@ -81,8 +86,12 @@ export class RecordedServer {
   }
 
   async expectWritesResume(): Promise<void> {
-    await eventually('writes go on', async () => (await this.start()) || undefined)
-    await eventually('the server has renewed its lease', async () => (await this.readiness()) === 200)
+    try {
+      await eventually('writes go on', async () => (await this.start()) || undefined)
+      await eventually('the server has renewed its lease', async () => (await this.readiness()) === 200)
+    } catch (error) {
+      throw new Error(`${errorMessage(error)}\n${await this.#describe()}`, { cause: error })
+    }
     await this.starts(5)
     await this.retryAll()
     await this.expectConsistentHistory()
@@ -95,4 +104,20 @@ export class RecordedServer {
     await this.retryAll()
     await this.expectConsistentHistory()
   }
+
+  async #describe(): Promise<string> {
+    const finished = await Promise.race([this.#running?.finished, setImmediate(undefined)])
+    const { stdout = '', stderr = '' } = this.#running?.written() ?? {}
+    return [
+      finished ? `The server exited with ${finished.signal ?? finished.status}.` : 'The server is running.',
+      `Last outcome: ${JSON.stringify(this.client.calls.at(-1)?.outcome)}`,
+      `stdout:\n${excerpt(stdout)}`,
+      `stderr:\n${excerpt(stderr)}`,
+    ].join('\n')
+  }
+}
+
+function excerpt(output: string): string {
+  if (output.length <= 2 * OUTPUT_EXCERPT_LENGTH) return output
+  return `${output.slice(0, OUTPUT_EXCERPT_LENGTH)}\n...\n${output.slice(-OUTPUT_EXCERPT_LENGTH)}`
 }
