@@ -11,6 +11,11 @@ export type State =
    */
   | { readonly name: 'silent'; readonly link: Link; readonly sinceMs: number }
   /**
+   * The silence has lasted, so the game has been notified that the client is reconnecting. The socket still stays open for a
+   * while. If a saturated server lost all of its sockets after one long stall, their reconnects would keep it saturated.
+   */
+  | { readonly name: 'unresponsive'; readonly link: Link }
+  /**
    * The server responds to pings but does not save the score, so it may be cut off from the store. The client is
    * sending the score to other servers on trial sockets. It switches only to a server that saves the score or sends
    * `busy`, and so stays where it is if the store has stalled for all servers.
@@ -24,6 +29,7 @@ export type Event =
   /** The current socket closed. */
   | { readonly type: 'lost'; readonly code: number }
   | { readonly type: 'pingOverdue'; readonly sinceMs: number }
+  | { readonly type: 'silenceLasted' }
   /** A message arrived on the current socket. */
   | { readonly type: 'received' }
   | { readonly type: 'scoreOverdue'; readonly sinceMs: number }
@@ -31,6 +37,11 @@ export type Event =
   | { readonly type: 'scoreHandled' }
   /** The game or a server ended the connection for good. */
   | { readonly type: 'ended' }
+
+/** Returns the current socket, unless the game has been notified that it is lost. */
+export function workingLink({ name, link }: State): Link | undefined {
+  return name === 'unresponsive' ? undefined : link
+}
 
 /** Defines every transition of a connection. Returns `state` itself if the event changes nothing. */
 export function nextState(state: State, event: Event): State {
@@ -42,8 +53,12 @@ export function nextState(state: State, event: Event): State {
       return { name: 'offline' }
     case 'pingOverdue':
       return state.link ? { name: 'silent', link: state.link, sinceMs: event.sinceMs } : state
+    case 'silenceLasted':
+      return state.name === 'silent' ? { name: 'unresponsive', link: state.link } : state
     case 'received':
-      return state.name === 'silent' ? { name: 'live', link: state.link } : state
+      return state.name === 'silent' || state.name === 'unresponsive'
+        ? { name: 'live', link: state.link }
+        : state
     case 'scoreOverdue':
       return state.name === 'live' ? { name: 'stalled', link: state.link, sinceMs: event.sinceMs } : state
     case 'scoreHandled':

@@ -4,8 +4,11 @@ const MS_PER_TOKEN = 5_000
 /** Optional work costs more, and leaves some tokens for retries and reconnects. */
 const OPTIONAL_COST = 2
 const RESERVED_TOKENS = 4
-/** How long a `busy` message stays valid. The server repeats the message every second while a score waits. */
-const BUSY_MS = 3_000
+/**
+ * How long a `busy` message stays valid. The client sends no pings meanwhile, so a longer time would keep a player on a
+ * server that froze while it was busy.
+ */
+const BUSY_MS = 4_000
 
 /**
  * A token bucket for all the work that a client creates on its own: connection attempts, retries, hedged requests and
@@ -17,7 +20,7 @@ export class RetryBudget {
   #refilledAtMs = Date.now()
   #busyAtMs = -Infinity
 
-  /** True if the server has recently reported that the store is slow, and that another server would not be faster. */
+  /** True if the server has recently reported that it or the store is overloaded. */
   get isBusy(): boolean {
     // The wall clock can jump backward.
     return Math.abs(Date.now() - this.#busyAtMs) < BUSY_MS

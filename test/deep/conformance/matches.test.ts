@@ -18,7 +18,7 @@ const ENTRIES_PER_MOVE = 80
 
 const services = new AsyncDisposableStack()
 let cluster: Cluster
-/** Clients cannot hedge here, so a slow response does not change how often they send a move. */
+/** Clients have nowhere else to send a move here, so it stays on the socket even if a pong is late. */
 let onlyServer: Cluster
 
 beforeAll(async () => {
@@ -105,7 +105,7 @@ function expectRetry(network: FaultyProxy) {
 
   const socketRetries = retries.filter(({ transport }) => transport === 'socket')
   expect(socketRetries.length).toBeLessThanOrEqual(network.sockets(first.atMs).length)
-  return { retry, delayMs: retry.atMs - first.atMs, isSameServer: retry.server === first.server }
+  return { delayMs: retry.atMs - first.atMs }
 }
 
 async function expectOneMove(userId: string, opponent: Match<{ state: unknown[] }>): Promise<void> {
@@ -258,24 +258,7 @@ scenario(
   },
 )
 
-scenario(
-  '[LIVE-708, CLIENT-667] Lost response: a move is hedged to another server, and applied once',
-  (context) =>
-    expectEarlyRetry(context, async (attempt) => {
-      const { network, player, opponent } = await startMatch(attempt, 'secret-duel')
-      network.editMessages((message) => (isMoveResponse(message) ? undefined : message))
-      const sentAtMs = performance.now()
-
-      await player.call('move', { move: 'mine' })
-
-      const { retry, isSameServer } = expectRetry(network)
-      expect(isSameServer).toBe(false)
-      await expectOneMove(player.userId, opponent)
-      return retry.atMs - sentAtMs
-    }),
-)
-
-scenario('[CLIENT-667] Silent socket: a move is resent before its attempt times out', (context) =>
+scenario('[CLIENT-667] Silent socket: a move is resent within 5 s', (context) =>
   expectEarlyRetry(context, async (attempt) => {
     const { network, player, opponent } = await startMatch(attempt, 'secret-duel')
     network.silence()
@@ -301,7 +284,7 @@ scenario(
 
     network.moves.length = 0
     await expectFailure(player.call('move', { move: 'throw' }), 'rules_failed')
-    // A slow response can cause a hedge, but retries would reach all three servers.
+    // A late pong can cause a second copy, but retries would reach all three servers.
     expect([1, 2]).toContain(network.moves.length)
   },
 )

@@ -3,13 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from '@jest/globals'
 import { ATTEMPT_TIMEOUT_MS } from '#src/client/http.ts'
 import type { FaultyProxy, ProxiedRequest } from '#support/e2e/faulty-proxy.ts'
-import { isMoveResponse } from '#support/e2e/websocket-frames.ts'
 import { eventually } from '#support/eventually.ts'
 import { SECRET_RULES } from '#support/queues.ts'
 import type { View } from '#support/secret-rules.ts'
 import { Cluster, DUEL, NO_PROCESSES, retryBudget } from '#support/conformance/cluster.ts'
 import { startLogin } from './login.ts'
-import { type Context, expectEarlyRetry, type Player, scenario, TIMER_SLACK_MS } from './scenario.ts'
+import { type Context, type Player, scenario, TIMER_SLACK_MS } from './scenario.ts'
 
 const DOWNTIME_MS = 5_000
 /** Without `queued` messages, a client would abandon its attempt sooner. */
@@ -52,38 +51,28 @@ const requestsTo = (network: FaultyProxy, pathEnd: string, sinceMs?: number) =>
   network.requests(sinceMs).filter(({ path }) => path.endsWith(pathEnd))
 const secondsSince = (startMs: number) => `${((performance.now() - startMs) / 1_000).toFixed(1)} s`
 
-/** Returns the time from the command to the second copy of a move. */
-async function moveDuringStall(context: Context): Promise<number> {
-  // Each client has its own server, because only one of them may need another measurement.
-  const cluster = context.cleanup.use(await Cluster.startMainOnly(QUEUES))
-  const { network, player } = await startMatch(context, cluster)
-  await eventually('the clock runs', () => isClockRunning(player))
-
-  const resume = await cluster.stallStore()
-  await eventually('the clock stands still', async () => !(await isClockRunning(player)))
-  await eventually('the client reports the pause', () => player.call('paused'))
-
-  // The first copy hangs, so only the sign of recovery can trigger another copy before the timeout.
-  network.editMessages((message) => (isMoveResponse(message) ? undefined : message))
-  const sentAtMs = performance.now()
-  const move = player.call('move', { move: 'mine' })
-  await player.waitFor('the first copy', () => network.moves[0])
-  await resume()
-  await move
-  const delayMs = Number(network.moves[1]?.atMs) - sentAtMs
-  network.editMessages(undefined)
-
-  await eventually('the clock runs again', () => isClockRunning(player))
-  expect(Number(await player.call('now'))).toBeLessThan(Date.now() - GRACE_MS)
-  await expectOneMove(player)
-  expect(await isClockRunning(player)).toBe(false)
-  expect(await player.call('paused')).toBe(false)
-  return delayMs
-}
-
 scenario(
-  '[MATCH-280, MATCH-281] Stalled store: stops the match clock, and resends a move after the recovery',
-  (context) => expectEarlyRetry(context, moveDuringStall),
+  '[MATCH-280, MATCH-281] Stalled store: stops the match clock, and applies a move after the recovery',
+  async (context) => {
+    const cluster = await startCluster(context)
+    const { network, player } = await startMatch(context, cluster)
+    await eventually('the clock runs', () => isClockRunning(player))
+
+    const resume = await context.together(() => cluster.stallStore())
+    await eventually('the clock stands still', async () => !(await isClockRunning(player)))
+    await eventually('the client reports the pause', () => player.call('paused'))
+
+    const move = player.call('move', { move: 'mine' })
+    await player.waitFor('the first copy', () => network.moves[0])
+    await context.together(resume)
+    await move
+
+    await eventually('the clock runs again', () => isClockRunning(player))
+    expect(Number(await player.call('now'))).toBeLessThan(Date.now() - GRACE_MS)
+    await expectOneMove(player)
+    expect(await isClockRunning(player)).toBe(false)
+    expect(await player.call('paused')).toBe(false)
+  },
 )
 
 scenario(

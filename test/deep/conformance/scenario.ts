@@ -51,10 +51,9 @@ export function scenario(title: string, script: Script): void {
 }
 
 /**
- * Shows that a client retries a move without waiting for its first attempt to time out. `measure` returns the time from
- * the command to the retry. A client that waits can never beat its own timeout, so one shorter delay is proof. A longer
- * one proves nothing, because the machine may have paused, so the measurement is then repeated.
- * No order of events can show this, because the first attempt is a socket message, whose timeout sends and closes nothing.
+ * Shows that a client retries a move sooner than any attempt can time out. `measure` returns the time from the command
+ * to the retry. A client that waits can never beat its own timeout, so one shorter delay is proof. A longer one proves
+ * nothing, because the machine may have paused, so the measurement is then repeated.
  */
 export async function expectEarlyRetry(
   context: Context,

@@ -8,6 +8,8 @@ export class FakeSocket extends EventTarget {
   static readonly all: FakeSocket[] = []
   readonly url: string
   readonly sent: { readonly text: string; readonly atMs: number }[] = []
+  /** True once the client has closed the socket. */
+  isClosed = false
   onSend: (text: string) => void = () => {}
 
   constructor(url: string) {
@@ -27,7 +29,9 @@ export class FakeSocket extends EventTarget {
     this.onSend(text)
   }
 
-  close(): void {}
+  close(): void {
+    this.isClosed = true
+  }
 
   /** Resolves after the client has sent its first messages. */
   async open(): Promise<void> {

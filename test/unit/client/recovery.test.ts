@@ -56,19 +56,42 @@ describe('after a stall of the store', () => {
     expect(new Set(game.sent('moves').map(({ updateId }) => updateId)).size).toBe(1)
   })
 
-  it('[MATCH-281] each recovery triggers one resend, even while a copy hangs', async () => {
-    await start(['eu'])
-    game.respond = () => delayed(60_000, UNAVAILABLE)
+  it('[MATCH-281] each recovery triggers one resend, even while a copy hangs over HTTP', async () => {
+    await start(['eu', 'us'])
+    game.respond = (host) => (host === 'us' ? delayed(60_000, UNAVAILABLE) : UNAVAILABLE)
     sendMove()
     await game.pass(100)
 
-    game.respond = () => UNAVAILABLE
     for (const outage of [true, false, true, false]) {
       game.sendClock({ outage })
       await game.pass(1_100)
     }
-    expect(game.sent('moves')).toHaveLength(3)
+    expect(game.sent('moves').map(({ host }) => host)).toEqual(['eu', 'us', 'eu', 'eu'])
   })
+
+  it.each([
+    [1, 'is applied', APPLIED],
+    [2, 'fails', UNAVAILABLE],
+  ])(
+    '[MATCH-281] a move is sent %i times if the copy that waits on the socket %s',
+    async (count, _name, reply) => {
+      await start(['eu'])
+      // The failures make the next backoff, and the wait for the budget, longer than the jitter.
+      game.respond = () => UNAVAILABLE
+      const move = sendMove()
+      await game.pass(30_000)
+      const before = game.sent('moves').length
+      game.respond = () => delayed(2_000, reply)
+      while (game.sent('moves').length === before) await game.pass(100)
+
+      game.respond = () => APPLIED
+      game.sendClock({ outage: false })
+      await game.pass(1_500)
+      expect(game.sent('moves')).toHaveLength(before + 1)
+      await game.pass(1_600)
+      expect([move.outcome, game.sent('moves').length]).toEqual(['applied', before + count])
+    },
+  )
 
   it('[MATCH-281] the resend waits for Retry-After, and ends the retries', async () => {
     await start()

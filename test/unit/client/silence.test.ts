@@ -39,6 +39,10 @@ afterEach(() => {
   jest.restoreAllMocks()
 })
 
+async function passUntilReconnecting(): Promise<void> {
+  for (let step = 0; step < 1_000 && states.length === 0; step++) await pass(10)
+}
+
 /** Lets time pass, while `responder` responds to each message with a pong. */
 async function pass(ms: number, responder?: FakeSocket): Promise<void> {
   for (let passedMs = 0; passedMs < ms; passedMs += 10) {
@@ -84,10 +88,22 @@ it.each([
 it('[CLIENT-14] a client sends no pings while its server is busy', async () => {
   receiveTicket({ match: MATCH })
   home.receive({ type: 'busy' })
-  await pass(2_900)
+  await pass(3_900)
   expect(home.sent).toHaveLength(0)
   await pass(100)
   expect(home.sent).toHaveLength(1)
+})
+
+it('[CLIENT-1721] a client stays while `busy` arrives every 4 s, and leaves within 5.1 s of the last one', async () => {
+  receiveTicket({ match: MATCH })
+  for (let count = 0; count < 5; count++) {
+    home.receive({ type: 'busy' })
+    await pass(4_000)
+  }
+  await pass(900)
+  expect(hosts()).toEqual(['us'])
+  await pass(200)
+  expect(hosts()).toEqual(['us', 'eu'])
 })
 
 it('[CLIENT-2] an unresponsive server is reported to the other servers, nearest first', async () => {
@@ -114,6 +130,21 @@ it('[CLIENT-2] a late pong cancels the search for another server without affecti
   await pass(10)
   expect(home.sent.at(-1)?.text).toContain('"score":1')
   expect([hosts(), states]).toEqual([['us', 'eu'], []])
+})
+
+it('[CLIENT-1747] a socket is used again after a long stall, if no other server has admitted the player', async () => {
+  await passUntilReconnecting()
+  await pass(6_900)
+  home.receive({ type: 'busy' })
+  await pass(0)
+  expect(states).toEqual(['reconnecting', 'live'])
+  expect(FakeSocket.all.filter((socket) => !socket.isClosed)).toEqual([home])
+})
+
+it('[CLIENT-1747] a socket that stays silent is closed without a second notification', async () => {
+  await passUntilReconnecting()
+  await pass(7_100)
+  expect([states, home.isClosed]).toEqual([['reconnecting'], true])
 })
 
 it('[CLIENT-2] a page whose timers were suspended reads the pending pong before it reports the server', async () => {

@@ -47,6 +47,8 @@ export class VirtualMatch {
   ignoresSockets = false
   /** New probes hang until they are aborted. */
   ignoresProbes = false
+  /** The hosts that keep their connections open, but respond to nothing. */
+  frozenHosts: readonly string[] = []
   /** Responds to the requests that need the store. For a poll or a move on the socket, the reply is converted. */
   respond: (host: string, request: SentRequest) => Reply | Promise<Reply> = () => [200, MATCH]
   /** The socket that a server accepted last. */
@@ -124,9 +126,13 @@ export class VirtualMatch {
     for (const socket of FakeSocket.all.slice(this.#handledSockets)) {
       this.#handledSockets += 1
       if (this.rejectsSockets || this.downHosts.includes(new URL(socket.url).host)) socket.closeWith(1006)
-      else if (!this.ignoresSockets) this.socket = this.#accept(socket)
+      else if (!this.ignoresSockets && !this.#isFrozen(socket)) this.socket = this.#accept(socket)
     }
-    this.socket.receive()
+    if (!this.#isFrozen(this.socket)) this.socket.receive()
+  }
+
+  #isFrozen({ url }: FakeSocket): boolean {
+    return this.frozenHosts.includes(new URL(url).host)
   }
 
   #accept(socket: FakeSocket): FakeSocket {
@@ -157,7 +163,7 @@ export class VirtualMatch {
     const updateId = JSON.parse(body as string).update_id
     const request = this.#record({ action, query, host, transport: 'http', updateId })
     if (this.downHosts.includes(host)) throw new TypeError('refused')
-    if (action === 'regions' && this.ignoresProbes)
+    if (this.frozenHosts.includes(host) || (action === 'regions' && this.ignoresProbes))
       await new Promise((_resolve, reject) => signal?.addEventListener('abort', reject))
 
     const [status, json, retryAfter] = action === 'regions' ? [200, {}] : await this.respond(host, request)

@@ -4,7 +4,10 @@ extends Node
 const Json := preload("json.gd")
 
 const ATTEMPT_SECONDS := 5.0
+## A busy server keeps a move in its queue, so another copy would only add to its load.
+const MOVE_ATTEMPT_SECONDS := 30.0
 const REQUEST_SECONDS := 30.0
+const MOVE_SECONDS := 120.0
 const FIRST_BACKOFF_SECONDS := 0.1
 const MAX_BACKOFF_SECONDS := 5.0
 const FINAL_CODES: Array[String] = ["cooldown", "rules_failed"]
@@ -16,6 +19,10 @@ var addresses: Array[String] = []
 var is_reconnecting := false
 ## True while that next socket is open and waiting for its turn.
 var is_queued := false
+## The server of the socket, or an empty string while the socket is offline.
+var online_address := ""
+## When that server's last "busy" message expires.
+var busy_until := 0.0
 
 
 static func now() -> float:
@@ -50,12 +57,16 @@ func sleep(seconds: float) -> void:
 
 
 func request(
-	method: HTTPClient.Method, path: String, body: Variant = null, limit_seconds := REQUEST_SECONDS
+	method: HTTPClient.Method, path: String, body: Variant = null, is_move := false
 ) -> GamemeshResponse:
 	var json := "" if body == null else JSON.stringify(body, "", false, true)
-	var deadline := now() + limit_seconds
+	var deadline := now() + (MOVE_SECONDS if is_move else REQUEST_SECONDS)
 	var failures := 0
 	var response: GamemeshResponse
+
+	# A move can wait only at the socket's server, because only the socket shows that it is alive.
+	if is_move and online_address:
+		prefer_address(online_address)
 
 	while true:
 		# Requests must not compete with a reconnect. Unless the socket is queued, the first attempt
@@ -64,13 +75,16 @@ func request(
 			await get_tree().process_frame
 
 		var address := addresses[0]
-		var attempt := await _attempt(method, address + path, json)
+		var attempt := await _attempt(method, address, path, json, is_move)
 		response = attempt.to_response()
 		if not attempt.is_retryable() or response.code in FINAL_CODES:
 			break
 
-		report_failure(address)
-		var wait := maxf(backoff_seconds(failures), attempt.retry_after_seconds())
+		# If all players of a busy server tried the next one, they would overload that one too.
+		if response.code != "overloaded" or now() >= busy_until:
+			report_failure(address)
+		var retry_after := attempt.retry_after_seconds() * randf_range(1.0, 1.5)
+		var wait := maxf(backoff_seconds(failures), retry_after)
 		if now() + wait > deadline:
 			break
 		failures += 1
@@ -79,22 +93,26 @@ func request(
 	return response
 
 
-func _attempt(method: HTTPClient.Method, url: String, json: String) -> Attempt:
+func _attempt(
+	method: HTTPClient.Method, address: String, path: String, json: String, may_wait: bool
+) -> Attempt:
 	var headers := PackedStringArray(["Content-Type: application/json"])
 	if token:
 		headers.append("Authorization: Bearer " + token)
 
+	var attempt := Attempt.new()
 	var http := HTTPRequest.new()
-	http.timeout = ATTEMPT_SECONDS
+	http.request_completed.connect(attempt.finish)
 	add_child(http)
 
-	var attempt := Attempt.new()
-	if http.request(url, headers, method, json) == OK:
-		var completed: Array = await http.request_completed
-		if completed[0] == HTTPRequest.RESULT_SUCCESS:
-			attempt.status = completed[1]
-			attempt.headers = completed[2]
-			attempt.body = Json.parse_object(completed[3])
+	var started_at := now()
+	var is_sent := http.request(address + path, headers, method, json) == OK
+	while is_sent and not attempt.is_finished:
+		# Whatever breaks the socket may break this request too, even if the socket then reconnects.
+		may_wait = may_wait and address == online_address
+		if now() - started_at > (MOVE_ATTEMPT_SECONDS if may_wait else ATTEMPT_SECONDS):
+			break
+		await get_tree().process_frame
 	http.queue_free()
 	return attempt
 
@@ -104,6 +122,14 @@ class Attempt:
 	var status := 0
 	var headers := PackedStringArray()
 	var body := {}
+	var is_finished := false
+
+	func finish(result: int, code: int, lines: PackedStringArray, bytes: PackedByteArray) -> void:
+		is_finished = true
+		if result == HTTPRequest.RESULT_SUCCESS:
+			status = code
+			headers = lines
+			body = Json.parse_object(bytes)
 
 	func is_retryable() -> bool:
 		return status in [0, 408, 429] or status >= 500

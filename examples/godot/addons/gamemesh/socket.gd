@@ -18,6 +18,8 @@ const MAX_QUEUED_SECONDS := 60.0
 ## The match clock resumes soon after a restart, so a player in a match must return quickly.
 const URGENT_BACKOFF_SECONDS := 1.2
 const IDLE_SECONDS := 1.5
+## Pings would only add to a busy server's load, so they pause for this long after "busy".
+const BUSY_SECONDS := 4.0
 const PING_SECONDS := 2.0
 const GIVE_UP_SECONDS := 120.0
 ## Godot's default of 64 KiB may be too small for the messages that arrive within one frame.
@@ -110,9 +112,11 @@ func _handle_message(message: Dictionary) -> void:
 	if _state == State.QUEUED:
 		_api.prefer_address(address)
 	# A server that accepts sockets only to close them must not reset the backoff.
-	if message.get("type") in ["pong", "state"]:
+	if message.get("type") in ["pong", "state", "busy"]:
 		_failures = 0
-	_enter(State.ONLINE, IDLE_SECONDS)
+	if message.get("type") == "busy":
+		_api.busy_until = Api.now() + BUSY_SECONDS
+	_enter(State.ONLINE, maxf(IDLE_SECONDS, _api.busy_until - Api.now()))
 	received.emit(message)
 
 
@@ -175,5 +179,6 @@ func _enter(state: State, seconds: float) -> void:
 	_deadline = Api.now() + seconds
 	_api.is_reconnecting = _failures > 0 and state != State.CLOSED and not is_online()
 	_api.is_queued = _api.is_reconnecting and state == State.QUEUED
+	_api.online_address = address if is_online() else ""
 	if is_online() != was_online:
 		connection_changed.emit(is_online())

@@ -29,6 +29,9 @@ namespace Gamemesh.Internal
         /// <summary>The same move as a socket message, if this call sends a move.</summary>
         public MoveMessage? Move { get; set; }
 
+        /// <summary>The response to the last copy that was sent on a socket.</summary>
+        public Task<Json>? SocketResponse { get; set; }
+
         /// <summary>The server of each copy that has been sent.</summary>
         public List<Server> SentTo { get; } = new();
 

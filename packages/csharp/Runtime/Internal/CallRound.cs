@@ -57,8 +57,8 @@ namespace Gamemesh.Internal
             }
 
             // If the budget cut a round short, the next round begins with the servers that were
-            // left out. While the store is busy, they would be no faster, and would have to read
-            // the match first.
+            // left out. During an overload, they would be no faster, and would have to read the
+            // match first.
             var recipients = _api.Budget.IsBusy
                 ? Enumerable.Empty<Server>()
                 : _call.SentTo.Skip(_call.CopiesBeforeReconnect);
@@ -81,7 +81,6 @@ namespace Gamemesh.Internal
             _tried.Add(server);
             _inFlight.Add(server);
             _call.SentTo.Add(server);
-            HedgeIfStalled(server);
 
             try
             {
@@ -97,11 +96,26 @@ namespace Gamemesh.Internal
             }
         }
 
-        private Task<Json>? TrySendOnSocket(Server server) =>
-            _call.Move == null ? null : _api.Connection?.TrySendMove(server, _call.Move, _done);
+        /// <summary>
+        /// After a reconnect, both the resend and a retry may want to send the move, although the
+        /// new server is only busy. While a copy is waiting on the socket, every other attempt
+        /// therefore sends nothing, and shares that copy's outcome.
+        /// </summary>
+        private Task<Json>? TrySendOnSocket(Server server)
+        {
+            if (_call.Move != null && _call.SocketResponse?.IsCompleted != false)
+            {
+                _call.SocketResponse = _api.Connection?.TrySendMove(server, _call.Move, _done);
+            }
+
+            return _call.SocketResponse;
+        }
 
         private Task<Json> FetchAsync(Server server)
         {
+            // A move on the socket needs no probe and no hedge, because the socket has pings.
+            HedgeIfStalled(server);
+
             var url = server.Url + _call.Path;
             var request = new TransportRequest(_call.Method, url, _headers, _call.Body);
             return _api.Servers.Platform.FetchAsync(request, _done);
@@ -123,9 +137,10 @@ namespace Gamemesh.Internal
                 return;
             }
 
-            // Another server is no remedy for the player's rate limit or for a slow store.
-            var isStoreSlow = _api.Budget.IsBusy && error.RetryAfter > TimeSpan.Zero;
-            var mustWait = error.Code == "rate_limited" || isStoreSlow;
+            // Another server is no remedy for the player's rate limit. If all players of a busy
+            // server tried the next one, they would overload that one too.
+            var isOverloaded = _api.Budget.IsBusy && error.Code == "overloaded";
+            var mustWait = error.Code == "rate_limited" || isOverloaded;
 
             // A 429 means that the region is full or draining, not that its server has failed.
             if (error.Status != 429 && !mustWait)

@@ -17,6 +17,7 @@ namespace Gamemesh.Internal
             Offline,
             Live,
             Silent,
+            Unresponsive,
             Stalled,
             Closed,
         }
@@ -26,6 +27,7 @@ namespace Gamemesh.Internal
             Connected,
             Lost,
             PingOverdue,
+            SilenceLasted,
             Received,
             ScoreOverdue,
             ScoreHandled,
@@ -89,10 +91,15 @@ namespace Gamemesh.Internal
         /// True while a request would only compete with the reconnect. Requests go ahead if a
         /// server is up but rejects sockets.
         /// </summary>
-        public bool DelaysRequests => _state == State.Offline && _hasDropped && _dialer.IsWaiting;
+        public bool DelaysRequests => WorkingLink == null && _hasDropped && _dialer.IsWaiting;
 
         /// <summary>The server of the current socket.</summary>
         public Server? Server => _link?.Server;
+
+        /// <summary>
+        /// The current socket, unless the game has been notified that it is lost.
+        /// </summary>
+        private Link? WorkingLink => _state == State.Unresponsive ? null : _link;
 
         private Server? RegionServer =>
             _servers.Ranked().Find(server => server.Region == _session.Region);
@@ -109,15 +116,13 @@ namespace Gamemesh.Internal
         public void Send(string message) => _link?.Send(message);
 
         /// <summary>
-        /// Returns null without sending unless a healthy socket leads to that server.
+        /// Returns null without sending unless the current socket leads to that server.
         /// </summary>
         public Task<Json>? TrySendMove(
             Server server,
             MoveMessage move,
             CancellationToken cancellation) =>
-            _state == State.Live && _link!.Server == server
-                ? _link.Moves.TrySend(move, cancellation)
-                : null;
+            _link?.Server == server ? _link.Moves.TrySend(move, cancellation) : null;
 
         public void ReceiveMoveResponse(MoveResponse response) => _link?.Moves.Receive(response);
 
@@ -179,6 +184,8 @@ namespace Gamemesh.Internal
 
         public void HandlePingOverdue(double sinceMs) =>
             Dispatch(Trigger.PingOverdue, sinceMs: sinceMs);
+
+        public void HandleLastingSilence() => Dispatch(Trigger.SilenceLasted);
 
         /// <summary>
         /// An attempt succeeds with its first message. A trial succeeds only when its server shows
@@ -289,7 +296,8 @@ namespace Gamemesh.Internal
             (_, Trigger.Connected) => State.Live,
             (_, Trigger.Lost) => State.Offline,
             (not State.Offline, Trigger.PingOverdue) => State.Silent,
-            (State.Silent, Trigger.Received) => State.Live,
+            (State.Silent, Trigger.SilenceLasted) => State.Unresponsive,
+            (State.Silent or State.Unresponsive, Trigger.Received) => State.Live,
             (State.Live, Trigger.ScoreOverdue) => State.Stalled,
             (State.Stalled, Trigger.ScoreHandled) => State.Live,
             _ => null,
@@ -308,6 +316,7 @@ namespace Gamemesh.Internal
             }
 
             var previous = _link;
+            var previousWorking = WorkingLink;
             var previousSinceMs = _troubleSinceMs;
             _state = next.Value;
             _troubleSinceMs = sinceMs;
@@ -321,17 +330,17 @@ namespace Gamemesh.Internal
 
             ReleaseRequests();
             OnStateEntered();
-            if (_state == State.Closed || _link == previous)
+            if (_state == State.Closed || WorkingLink == previousWorking)
             {
                 return;
             }
 
-            if (previousSinceMs != null || _link == null)
+            if (previousSinceMs != null || WorkingLink == null)
             {
                 _session.HandleDrop(previousSinceMs ?? Time.NowMs);
             }
 
-            if (_link != null)
+            if (WorkingLink != null)
             {
                 _session.HandleOpen();
             }
@@ -349,6 +358,9 @@ namespace Gamemesh.Internal
                     _link!.Server.MarkFailed();
                     _dialer.Search();
                     break;
+                case State.Unresponsive:
+                    _hasDropped = true;
+                    break;
                 case State.Stalled:
                     _dialer.Search();
                     break;
@@ -362,9 +374,9 @@ namespace Gamemesh.Internal
         private void Tick()
         {
             _ticker.Set(TickMs, Tick);
+            ReleaseRequests();
             if (_link == null)
             {
-                ReleaseRequests();
                 return;
             }
 

@@ -38,6 +38,7 @@ namespace Gamemesh.Internal
         private const int MaxQueuedMs = 60_000;
 
         private const int SilentSocketMs = 3_000;
+        private const int UnresponsiveSocketMs = 7_000;
         private const int MinRenewalIntervalMs = 5_000;
         private const int CloseTimeoutMs = 1_000;
 
@@ -283,8 +284,14 @@ namespace Gamemesh.Internal
 
         private void HandlePingOverdue(double sentAtMs)
         {
-            TimeOutAfter(SilentSocketMs);
+            _timeout.Set(SilentSocketMs, HandleLastingSilence);
             _owner?.HandlePingOverdue(sentAtMs);
+        }
+
+        private void HandleLastingSilence()
+        {
+            TimeOutAfter(UnresponsiveSocketMs);
+            _owner?.HandleLastingSilence();
         }
 
         private void AbandonAfter(double ms) =>

@@ -74,17 +74,29 @@ namespace Gamemesh.Internal
                 return;
             }
 
+            // A copy from before the recovery can still fail, and must not use up the resend.
+            if (_call.SocketResponse is { IsCompleted: false } earlierCopy)
+            {
+                await Time.SettleAsync(earlierCopy);
+                if (!HasFailedTemporarily(earlierCopy))
+                {
+                    return;
+                }
+            }
+
             await Time.SleepAsync(Time.Random() * jitterMs, _done);
 
             var resend = SendRoundAsync(_api with { Order = () => new List<Server> { server } });
             await Time.SettleAsync(resend);
 
-            var error = resend.Exception?.InnerException as GamemeshException;
-            if (error?.IsTemporary != true && !_done.IsCancellationRequested)
+            if (!HasFailedTemporarily(resend) && !_done.IsCancellationRequested)
             {
                 _finalResend.TrySetResult(resend);
             }
         }
+
+        private static bool HasFailedTemporarily(Task copy) =>
+            copy.Exception?.InnerException is GamemeshException { IsTemporary: true };
 
         /// <summary>Makes the retries and the resends honor each other's Retry-After.</summary>
         private async Task<Json> SendRoundAsync(Api api, double deadlineMs = 0)

@@ -17,15 +17,19 @@ namespace Gamemesh.Internal
         private const int MsPerToken = 5_000;
         private const int OptionalCost = 2;
         private const int ReservedTokens = 4;
-        private const int BusyMs = 3_000;
+
+        /// <summary>
+        /// The client sends no pings for this long after <c>busy</c>, so a longer time would keep a
+        /// player on a server that froze while it was busy.
+        /// </summary>
+        private const int BusyMs = 4_000;
 
         private double _tokens = MaxTokens;
         private double _refilledAtMs = Time.NowMs;
         private double _busyUntilMs;
 
         /// <summary>
-        /// True if the server recently reported a slow store, so another server would not be
-        /// faster.
+        /// True if the server has recently reported that it or the store is overloaded.
         /// </summary>
         public bool IsBusy => Time.NowMs < _busyUntilMs;
 

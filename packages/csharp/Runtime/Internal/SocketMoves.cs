@@ -2,24 +2,31 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using System.Runtime.CompilerServices;
 using System.Threading;
 using System.Threading.Tasks;
 
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// The moves that are in flight on one WebSocket. Each completes like an HTTP request.
+    /// The moves that are in flight on one WebSocket. Each completes like an HTTP request, but can
+    /// wait much longer. A saturated server keeps the move in its queue, so another copy would only
+    /// add to its load. A server without the store rejects it.
     /// </summary>
     internal sealed class SocketMoves
     {
+        /// <summary>
+        /// How long a move waits for its response on a socket that still works. Pings detect a
+        /// broken socket much sooner.
+        /// </summary>
+        private const int MoveSilenceMs = 30_000;
+
         private readonly Action<IJsonWritable> _send;
 
-        /// <summary>By update ID. The result is null if the socket has closed.</summary>
+        /// <summary>
+        /// The moves that are in flight, and those that this socket must not carry again, by update
+        /// ID. The result is null if the socket has closed.
+        /// </summary>
         private readonly Dictionary<string, TaskCompletionSource<MoveResponse?>> _pending = new();
-
-        /// <summary>A weak set, so that a long-lived socket does not keep every move.</summary>
-        private readonly ConditionalWeakTable<MoveMessage, object?> _sent = new();
 
         public SocketMoves(Action<IJsonWritable> send)
         {
@@ -27,24 +34,23 @@ namespace Gamemesh.Internal
         }
 
         /// <summary>
-        /// Returns null if this socket has already carried the move, so that a retry never depends
-        /// on the path that has just failed.
+        /// Returns null if the move has timed out on this socket or its server does not support the
+        /// match, so that the retry takes another path.
         /// </summary>
-        public Task<Json>? TrySend(MoveMessage move, CancellationToken cancellation)
-        {
-            if (_sent.TryGetValue(move, out _))
-            {
-                return null;
-            }
-
-            _sent.Add(move, null);
-            return SendAsync(move, cancellation);
-        }
+        public Task<Json>? TrySend(MoveMessage move, CancellationToken cancellation) =>
+            _pending.ContainsKey(move.UpdateId) ? null : SendAsync(move, cancellation);
 
         public void Receive(MoveResponse response)
         {
             if (_pending.TryGetValue(response.UpdateId, out var pending))
             {
+                // During an upgrade, an HTTP request to the same load balancer can reach a server
+                // that supports the match.
+                if (response.Error?.Code != "match_unsupported")
+                {
+                    _pending.Remove(response.UpdateId);
+                }
+
                 pending.TrySetResult(response);
             }
         }
@@ -67,9 +73,7 @@ namespace Gamemesh.Internal
             _pending[move.UpdateId] = pending;
             _send(move);
 
-            var isDone = await Time.WaitAsync(pending.Task, Platform.AttemptTimeoutMs, cancellation);
-            _pending.Remove(move.UpdateId);
-
+            var isDone = await Time.WaitAsync(pending.Task, MoveSilenceMs, cancellation);
             var response = isDone ? await pending.Task : null;
             if (response == null)
             {

@@ -17,6 +17,8 @@ import { buildStarter, startCluster, startServer } from './starter.ts'
 
 const it = itNeeding('Godot', 'POSIX signals')
 
+const DRIVER = ['--script', 'driver.gd', '--']
+
 const GODOT_COLUMN = 1
 /** The browser never gets four in a row, so Godot wins with its fourth disc, whoever starts. */
 const BROWSER_COLUMNS = [2, 3, 2, 3]
@@ -26,6 +28,11 @@ const QUEUED_MS = 9_000
 /** Outside a match, the backoff after this many attempts is always longer than `SHORT_BACKOFF_MS`. */
 const EARLY_ATTEMPTS = 6
 const SHORT_BACKOFF_MS = 2_000
+/** A move that does not wait for the previous one appears within this time. */
+const NEXT_MOVE_MS = 1_000
+/** Any other request would time out sooner. */
+const SLOW_MOVE_MS = 7_000
+const BUSY = { type: 'busy' }
 
 const GUIDE_SCENE = `[gd_scene format=3]
 [ext_resource type="Script" path="res://guide.gd" id="1"]
@@ -53,8 +60,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const newHome = () => mkdtempSync(join(folder, 'home-'))
 
-const runScene = (url: string, home = newHome()) =>
-  new GodotProcess(project, home, ['--script', 'driver.gd', '--', url])
+const runScene = (url: string, home = newHome()) => new GodotProcess(project, home, [...DRIVER, url])
 
 /** Opens the starter's page. If the browser starts, it moves, so that Godot is always next. */
 async function joinMatch(page: Page, url: string): Promise<number[]> {
@@ -158,8 +164,12 @@ it('[GAME-2] a move whose response is lost is applied once, and the next move wa
   columns.push(...(await playRound(godot, page, 0, 5)))
 
   // It is Godot's turn again, so the rules would accept the retry as a new move.
-  proxy.dropsResponses = false
-  for (const round of [1, 2, 3]) columns.push(...(await playRound(godot, page, round)))
+  const nextRound = playRound(godot, page, 1)
+  await sleep(NEXT_MOVE_MS)
+  expect(discsIn(godot, GODOT_COLUMN)).toBe(0)
+  proxy.stopDroppingResponses()
+  columns.push(...(await nextRound))
+  for (const round of [2, 3]) columns.push(...(await playRound(godot, page, round)))
 
   await expectGodotWins(godot, page, columns)
 })
@@ -222,6 +232,73 @@ it('[GAME-1400] Godot returns quickly after an outage, keeps its place in the qu
   expect(network.moves).toHaveLength(1)
   expect(godot.scriptErrors).toEqual([])
 })
+
+it('[GAME-1723] Godot waits for a busy server without a ping or a copy, and retries once that server freezes', async () => {
+  await using server = await startServer(starter)
+  await using cleanup = new AsyncDisposableStack()
+  const network = await FaultyProxy.open(Number(new URL(server.url).port), 1)
+  cleanup.defer(() => network.close())
+  await using browser = await openBrowser()
+  await using godot = runScene(network.url)
+  await joinMatch(await browser.newPage(), server.url)
+  await godot.shows('Your turn')
+
+  network.hangNext('/moves')
+  godot.send(GODOT_COLUMN)
+  await godot.until('Godot sees its move', () => {
+    network.sendMessage(BUSY)
+    return discsIn(godot, GODOT_COLUMN) === 1
+  })
+  const { count, pongs } = network
+  // Without `busy`, Godot would ping after 1.5 s.
+  for (let waitedMs = 0; waitedMs < SLOW_MOVE_MS; waitedMs += 1_750) {
+    network.sendMessage(BUSY)
+    await sleep(1_750)
+  }
+  expect([network.moves.length, network.count, network.pongs]).toEqual([1, count, pongs])
+
+  network.silence()
+  await godot.until('Godot retries', () => network.moves.length === 2)
+  const [first, second] = network.moves
+  expect(second?.updateId).toBe(first?.updateId)
+  expect(Number(second?.atMs) - Number(first?.atMs)).toBeLessThan(29_000)
+  expect(godot.scriptErrors).toEqual([])
+})
+
+for (const [code, where, counts] of [
+  ['overloaded', 'the same', [2, 0]],
+  ['store_unavailable', 'the next', [1, 1]],
+] as const)
+  it(`[GAME-1723] while its server is busy, Godot retries ${code} at ${where} address`, async () => {
+    await using server = await startServer(starter)
+    await using cleanup = new AsyncDisposableStack()
+    const openNetwork = async () =>
+      cleanup.adopt(await FaultyProxy.open(Number(new URL(server.url).port), 1), (proxy) => proxy.close())
+    const networks = [await openNetwork(), await openNetwork()]
+    await using browser = await openBrowser()
+    await using godot = new GodotProcess(project, newHome(), [...DRIVER, ...networks.map(({ url }) => url)])
+    await joinMatch(await browser.newPage(), server.url)
+    await godot.shows('Your turn')
+
+    const connected = await eventually('Godot is online', () =>
+      networks.find(({ url }) => url === godot.scene.server),
+    )
+    const other = networks.find((network) => network !== connected)
+    connected.editResponses((response) => {
+      if (!response.path.endsWith('/moves')) return response
+      connected.editResponses(undefined)
+      return { status: 503, body: { code } }
+    })
+    await connected.repeatMessage(BUSY, 500)
+    godot.send(GODOT_COLUMN)
+    await godot.until('Godot retries', () => {
+      connected.sendMessage(BUSY)
+      return networks.flatMap(({ moves }) => moves).length === 2
+    })
+
+    expect([connected.moves.length, other?.moves.length]).toEqual(counts)
+    expect(godot.scriptErrors).toEqual([])
+  })
 
 it('[GAME-2] after a restart, Godot is the same guest, resumes its match and reads the whole log', async () => {
   await using server = await startServer(starter)

@@ -1,9 +1,10 @@
 import { once } from 'node:events'
-import { type AddressInfo, connect, createServer } from 'node:net'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 
 /** A TCP proxy that can drop the responses to moves, or what the server sends on WebSockets. Requests always get through. */
 export async function startLossyProxy(target: string) {
   const { hostname, port } = new URL(target)
+  const waitingForResponse = new Set<Socket>()
 
   const server = createServer((client) => {
     const upstream = connect(Number(port), hostname)
@@ -16,8 +17,8 @@ export async function startLossyProxy(target: string) {
       isSocket ||= data.includes('/live?')
     })
     upstream.on('data', (data) => {
-      const isDropped = (isMove && proxy.dropsResponses) || (isSocket && proxy.dropsMessages)
-      if (!isDropped) client.write(data)
+      if (isMove && proxy.dropsResponses) waitingForResponse.add(client)
+      else if (!isSocket || !proxy.dropsMessages) client.write(data)
     })
     client.on('error', () => {}).on('close', () => upstream.destroy())
     upstream.on('error', () => {}).on('close', () => client.end())
@@ -28,6 +29,11 @@ export async function startLossyProxy(target: string) {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     dropsResponses: false,
     dropsMessages: false,
+    /** Also closes the connections that have lost a response, so that their clients need not wait for a timeout. */
+    stopDroppingResponses() {
+      proxy.dropsResponses = false
+      for (const client of waitingForResponse) client.destroy()
+    },
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   }
   return proxy

@@ -1,0 +1,181 @@
+// Counts what a client sends while it waits for a slow or busy server.
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterAll, beforeAll, expect } from '@jest/globals'
+import { ATTEMPT_TIMEOUT_MS } from '#src/client/http.ts'
+import { Cluster, DUEL, NO_PROCESSES } from '#support/conformance/cluster.ts'
+import type { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
+import { isMoveResponse, type Message } from '#support/e2e/websocket-frames.ts'
+import { SECRET_RULES } from '#support/queues.ts'
+import type { View } from '#support/secret-rules.ts'
+import { type Context, expectEarlyRetry, scenario, TIMER_SLACK_MS } from './scenario.ts'
+
+const QUEUES = { duel: { ...DUEL, rules: SECRET_RULES } }
+const BUSY_MS = 4_000
+const MAX_ATTEMPTS = 3
+
+const services = new AsyncDisposableStack()
+let cluster: Cluster
+let onlyServer: Cluster
+
+beforeAll(async () => {
+  cluster = services.use(await Cluster.start(QUEUES, NO_PROCESSES))
+  onlyServer = services.use(await Cluster.startMainOnly(QUEUES, NO_PROCESSES))
+})
+
+afterAll(() => services.disposeAsync())
+
+async function startMatch({ cleanup, join }: Context, servers = cluster) {
+  const pool = randomUUID()
+  const network = await servers.openNetwork(cleanup)
+  const [player, session] = await Promise.all([join(network.url), servers.startOpponent(cleanup)])
+  const [, opponent] = await Promise.all([
+    player.call('play', { queue: 'duel', pool }),
+    session.play<{ state: View }>('duel', { pool }),
+  ])
+
+  const expectOneMove = async () => {
+    await opponent.move('theirs')
+    expect(opponent.state?.events.filter((event) => event === `move ${player.userId}`)).toHaveLength(1)
+  }
+  return { network, player, matchId: opponent.id, expectOneMove }
+}
+
+/**
+ * If the machine pauses, a client is right to send a ping or to open another socket, so a failed script is repeated.
+ * A client that breaks the rule fails every time.
+ */
+function despitePauses(script: (context: Context) => Promise<string | void>) {
+  return async (context: Context) => {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await script(context)
+      } catch (error) {
+        if (attempt === MAX_ATTEMPTS) throw error
+      }
+    }
+  }
+}
+
+/** Returns a list that receives the responses instead of the client. */
+function holdMoveResponses(network: FaultyProxy): Message[] {
+  const held: Message[] = []
+  network.editMessages((message) => {
+    if (!isMoveResponse(message)) return message
+    held.push(message)
+    return undefined
+  })
+  return held
+}
+
+function failNextMove(network: FaultyProxy): void {
+  const problem = { status: 503, code: 'outcome_unknown', detail: 'The store is unavailable.' }
+  network.editMessages((message) => {
+    if (!isMoveResponse(message)) return message
+    network.editMessages(undefined)
+    return { type: 'move_failed', update_id: message['update_id'], problem }
+  })
+}
+
+scenario(
+  '[CLIENT-1720] Slow server: a move waits 7 s without a copy, a request or a new socket',
+  despitePauses(async (context) => {
+    const { network, player } = await startMatch(context)
+    const held = holdMoveResponses(network)
+
+    const move = player.call('move', { move: 'mine' })
+    const response = await player.waitFor('the response', () => held[0])
+    const sentAtMs = network.moves[0]?.atMs
+    // With these, the socket stays alive even if a real pong would be late.
+    await network.repeatMessage({ type: 'pong' }, ATTEMPT_TIMEOUT_MS + 2_000)
+
+    expect(network.moves).toMatchObject([{ transport: 'socket' }])
+    expect([network.requests(sentAtMs), network.sockets(sentAtMs)]).toEqual([[], []])
+    network.sendMessage(response)
+    await move
+  }),
+)
+
+scenario(
+  '[CLIENT-1721] Busy server: gets no ping or new socket, and is left once it falls silent',
+  despitePauses(async (context) => {
+    const { network, player } = await startMatch(context)
+    const oldServer = network.sockets().at(-1)?.server
+    // A ping from before the first `busy` may still be in flight.
+    await network.repeatMessage({ type: 'busy' }, 500)
+
+    const sinceMs = performance.now()
+    const pingsAtMs: number[] = []
+    network.editMessages((message) => {
+      if (message['type'] === 'pong') pingsAtMs.push(performance.now())
+      return network.sockets(sinceMs).length > 0 ? message : undefined
+    })
+    await network.repeatMessage({ type: 'busy' }, 2_000)
+    const lastBusyAtMs = performance.now()
+    network.sendMessage({ type: 'busy' })
+
+    const socket = await player.waitFor('a new socket', () => network.sockets(sinceMs)[0])
+    await player.waitFor('a reconnect', () => player.history.slice(-2).join() === 'reconnecting,live')
+    expect(Math.min(socket.atMs, ...pingsAtMs) - lastBusyAtMs).toBeGreaterThan(BUSY_MS - TIMER_SLACK_MS)
+    expect(socket.server).not.toBe(oldServer)
+    return `${((socket.atMs - lastBusyAtMs) / 1_000).toFixed(1)} s`
+  }),
+)
+
+scenario(
+  '[CLIENT-1722] Failed move: is retried on the socket of the only server, and applied once',
+  despitePauses(async (context) => {
+    const { network, player, expectOneMove } = await startMatch(context, onlyServer)
+    failNextMove(network)
+
+    await player.call('move', { move: 'mine' })
+
+    const copy = { transport: 'socket', updateId: network.moves[0]?.updateId }
+    expect(network.moves).toMatchObject([copy, copy])
+    await expectOneMove()
+  }),
+)
+
+scenario(
+  '[CLIENT-1720] Replaced socket: carries one copy of a move that keeps waiting',
+  despitePauses(async (context) => {
+    const { network, player, expectOneMove } = await startMatch(context, onlyServer)
+    const held = holdMoveResponses(network)
+    network.silence()
+
+    const move = player.call('move', { move: 'mine' })
+    const response = await player.waitFor('the response', () => held[0])
+    // Both the retry and the resend are due within this time.
+    await sleep(1_000)
+
+    expect(network.moves).toMatchObject([{ transport: 'socket' }])
+    network.sendMessage(response)
+    await move
+    await expectOneMove()
+  }),
+)
+
+scenario('[MATCH-281] End of an outage: a move is resent although a copy hangs over HTTP', (context) =>
+  expectEarlyRetry(context, async () => {
+    const { network, player, matchId, expectOneMove } = await startMatch(context)
+    failNextMove(network)
+    network.hangNext('/moves')
+    const sentAtMs = performance.now()
+
+    const move = player.call('move', { move: 'mine' })
+    await player.waitFor('a second copy', () => network.moves[1])
+    network.sendMessage({
+      type: 'clock',
+      match_id: matchId,
+      now_ms: Date.now(),
+      resumes_in_ms: 0,
+      outage: false,
+    })
+    await move
+
+    await expectOneMove()
+    // A hedge would use HTTP.
+    const resend = network.moves.slice(2).find(({ transport }) => transport === 'socket')
+    return (resend?.atMs ?? Infinity) - sentAtMs
+  }),
+)
