@@ -47,6 +47,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['input', './input/main.ts'],
   ['saturation', './saturation/main.ts'],
   ['restart', './restart/main.ts'],
+  ['overload', './overload/main.ts'],
   ['cassandra', './cassandra/main.ts'],
   ['soak', './soak/main.ts'],
   ['active-list', './active-list.ts'],

@@ -1,10 +1,11 @@
 import { on } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ProcessCluster, waitForRegions } from '../../test/support/cluster.ts'
+import { ProcessCluster, type Settings, waitForRegions } from '../../test/support/cluster.ts'
 import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
 import { freePorts } from '../../test/support/ports.ts'
 import type { ServerProcess } from '../../test/support/server-process.ts'
+import { limitCpu } from '../cpu-limit.ts'
 import { PLAYER_KEY, QUEUE } from '../load/timed-play/arena.ts'
 import { cpuMicros, pin } from '../saturation/linux.ts'
 import { startCaddy } from './caddy.ts'
@@ -24,23 +25,36 @@ const PROJECT_MAX_WEBSOCKETS = 3_000
 const DOWNTIME_MS = 5_000
 const WARNING = /"level":"(warn|error)"/
 const BOOT_TIMEOUT_MS = 120_000
-/** A container's CPU quota has this period. */
-const QUOTA_PERIOD_MS = 100
-const QUOTA_CHECK_MS = 5
 
 export type Deployment = Awaited<ReturnType<typeof startDeployment>>
+
+/** Returns the settings of a generated project that admits this many players to timed matches. */
+export function projectSettings(players: number): Settings {
+  return {
+    ...PROJECT_SETTINGS,
+    NODE_ENV: 'production',
+    PLAYER_KEY,
+    MATCH_QUEUES: { timed: QUEUE },
+    MAX_WEBSOCKETS: String(Math.max(PROJECT_MAX_WEBSOCKETS, players)),
+  }
+}
+
+/** Returns the lines of the servers' logs that are warnings or errors. */
+export function loggedWarnings(servers: readonly ServerProcess[]): string[] {
+  return servers.flatMap((server) => server.log().split('\n')).filter((line) => WARNING.test(line))
+}
+
+export function messageOf(logLine: string): string {
+  return /"(?:msg|message)":"(.*?)"/.exec(logLine)?.[1] ?? logLine
+}
 
 /** Starts a scenario's servers. They all share one core, and Caddy can use any. */
 export async function startDeployment({ scenario, deserters, directory, cores }: Job) {
   const { setup, fault, players, cpuShare, acceptDelayMs } = scenario
   await using stack = new AsyncDisposableStack()
   const settings = {
-    ...PROJECT_SETTINGS,
+    ...projectSettings(players + 2 * deserters),
     ...(setup === 'cassandra-regions' && stack.use(await startCassandraStore()).env),
-    NODE_ENV: 'production',
-    PLAYER_KEY,
-    MATCH_QUEUES: { timed: QUEUE },
-    MAX_WEBSOCKETS: String(Math.max(PROJECT_MAX_WEBSOCKETS, players + 2 * deserters)),
   }
   const cluster = stack.use(
     new ProcessCluster(settings, {
@@ -82,7 +96,7 @@ export async function startDeployment({ scenario, deserters, directory, cores }:
     const listenedAtMs = await waitUntilListening(server)
     closedPorts.delete(server.port)
 
-    if (cpuShare) quotas.use(limitCpu(server, cpuShare))
+    if (cpuShare) quotas.use(limitCpu(Number(server.child.pid), cpuShare))
     if (acceptDelayMs) {
       server.freeze()
       setTimeout(() => server.resume(), acceptDelayMs)
@@ -107,8 +121,7 @@ export async function startDeployment({ scenario, deserters, directory, cores }:
     /** Works only before the fault. */
     cpuMicros: () => pids.reduce((sum, pid) => sum + cpuMicros(pid), 0),
     /** A restarted server appends to the same log. */
-    warnings: () =>
-      servers.flatMap((server) => server.log().split('\n')).filter((line) => WARNING.test(line)),
+    warnings: () => loggedWarnings(servers),
   })
 }
 
@@ -117,27 +130,4 @@ async function waitUntilListening(server: ServerProcess): Promise<number> {
   for await (const [{ listenedAt }] of on(server.child, 'message', options))
     if (listenedAt) return performance.now() - (Date.now() - listenedAt)
   throw new Error(`the server did not restart:\n${server.logTail()}`)
-}
-
-/** Suspends the server whenever it has used more than its share of a core. Unlike a cgroup, this needs no privileges. */
-function limitCpu(server: ServerProcess, share: number): Disposable {
-  const read = () => ({ atMs: performance.now(), usedMs: cpuMicros(Number(server.child.pid)) / 1_000 })
-  let previous = read()
-  let creditMs = 0
-
-  const timer = setInterval(() => {
-    const current = read()
-    creditMs += share * (current.atMs - previous.atMs) - (current.usedMs - previous.usedMs)
-    creditMs = Math.min(creditMs, share * QUOTA_PERIOD_MS)
-    previous = current
-    if (creditMs < 0) server.freeze()
-    else server.resume()
-  }, QUOTA_CHECK_MS)
-
-  return {
-    [Symbol.dispose]() {
-      clearInterval(timer)
-      server.resume()
-    },
-  }
 }

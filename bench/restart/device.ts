@@ -18,10 +18,25 @@ export const closedPorts = new Set<number>()
 
 const currentDevice = new AsyncLocalStorage<Device>()
 
+const NO_TRAFFIC = {
+  /** TCP connections, including those of WebSockets. */
+  connections: 0,
+  webSockets: 0,
+  httpMoves: 0,
+  otherRequests: 0,
+  socketMoves: 0,
+  pings: 0,
+  otherMessages: 0,
+}
+
+/** What a device has opened and sent. */
+export type Traffic = typeof NO_TRAFFIC
+
 /** One player's network: an address, a connection pool and TLS sessions. */
 export class Device {
-  /** The number of TCP connections that this device has opened. */
-  connections = 0
+  traffic: Traffic = { ...NO_TRAFFIC }
+  /** How often a socket has delivered the player's match from another server than the previous socket. */
+  serverChanges = 0
   readonly #http: typeof http | typeof https
   readonly #pool: http.Agent
   /** A WebSocket never takes a connection from the pool, as in a browser. */
@@ -46,6 +61,11 @@ export class Device {
     return currentDevice.run(this, work)
   }
 
+  resetTraffic(): void {
+    this.traffic = { ...NO_TRAFFIC }
+    this.serverChanges = 0
+  }
+
   closeIdleConnections(): void {
     for (const socket of Object.values(this.#pool.freeSockets).flat()) socket?.destroy()
   }
@@ -56,6 +76,7 @@ export class Device {
       await sleep(1)
       throw new TypeError('fetch failed')
     }
+    this.traffic[url.endsWith('/moves') ? 'httpMoves' : 'otherRequests'] += 1
     return new Promise((resolve, reject) => {
       const request = this.#http.request(url, { ...init, agent: this.#pool }, (response) => {
         const { statusCode: status = 0 } = response
@@ -80,19 +101,31 @@ export class Device {
       // A mask of zeros saves the generator a copy of each message.
       generateMask: (mask) => void mask.fill(0),
     })
+    this.#countTraffic(socket)
+
     const detectMatch = (message: Buffer) => {
       if (!message.toString().startsWith(MATCH_MESSAGE)) return
+      if (this.#feed && portOf(this.#feed.socket.url) !== portOf(url)) this.serverChanges += 1
       this.#feed = { socket, sinceMs: performance.now() }
       socket.off('message', detectMatch)
     }
     return socket.on('message', detectMatch).on('error', () => {})
   }
 
+  #countTraffic(socket: WebSocket): void {
+    this.traffic.webSockets += 1
+    const send = socket.send.bind(socket)
+    socket.send = (message: string) => {
+      this.traffic[kindOf(message)] += 1
+      send(message)
+    }
+  }
+
   #createAgent(options: http.AgentOptions): http.Agent {
     const agent: http.Agent = new this.#http.Agent({ ...TLS, ...options })
     const connect = agent.createConnection.bind(agent)
     agent.createConnection = (...args) => {
-      this.connections += 1
+      this.traffic.connections += 1
       return connect(...args)
     }
     return agent
@@ -114,7 +147,16 @@ class RefusedSocket extends EventTarget {
 }
 
 function isClosed(url: string): boolean {
-  return closedPorts.has(Number(/:(\d+)/.exec(url)?.[1]))
+  return closedPorts.has(portOf(url))
+}
+
+function portOf(url: string): number {
+  return Number(/:(\d+)/.exec(url)?.[1])
+}
+
+function kindOf(message: string): keyof Traffic {
+  if (message.startsWith('{"type":"move"')) return 'socketMoves'
+  return message.startsWith('{"type":"ping"') ? 'pings' : 'otherMessages'
 }
 
 /** The client aborts a controller after every request, and creating the default reason is costly. */

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { cpuMicros, pin } from '../saturation/linux.ts'
 import { mean } from '../statistics.ts'
 import { joinBareServer } from './bare-players.ts'
-import { type Deployment, startDeployment } from './deployment.ts'
+import { type Deployment, messageOf, startDeployment } from './deployment.ts'
 import { type Device, installDevices } from './device.ts'
 import { type Job, RECOVERY_TIMEOUT_MS, type Result } from './job.ts'
 import { joinMatches } from './players.ts'
@@ -28,7 +28,7 @@ async function measure(job: Job): Promise<Result> {
   const recovery = deployment.causeFault()
   desert()
   const startMs = await recovery
-  for (const device of devices) device.connections = 0
+  for (const device of devices) device.resetTraffic()
 
   // A socket to a frozen server stays open.
   const backAtMs = ({ inMatchSinceMs }: Device) => (inMatchSinceMs > faultAtMs ? inMatchSinceMs : Infinity)
@@ -41,9 +41,9 @@ async function measure(job: Job): Promise<Result> {
   const warnings = deployment.warnings().filter((line) => !earlierWarnings.has(line))
   return {
     backSeconds: devices.map((device) => Math.round(backAtMs(device) - startMs) / 1_000),
-    connectionsPerPlayer: mean(devices.map(({ connections }) => connections)),
+    connectionsPerPlayer: mean(devices.map(({ traffic }) => traffic.connections)),
     downSeconds: (startMs - faultAtMs) / 1_000,
-    warnings: warnings.map((line) => /"(?:msg|message)":"(.*?)"/.exec(line)?.[1] ?? line),
+    warnings: warnings.map(messageOf),
     cpuShares,
     generatorLagMs: lagMs,
     play: await players.finish(startMs),

@@ -52,17 +52,21 @@ export interface PlayResult {
   readonly deserterSeconds: number
 }
 
-/** Uses a new process, because the generator replaces globals and leaves thousands of clients behind. */
-export async function runJob(job: Job): Promise<Result> {
-  const generator = fork(join(import.meta.dirname, 'generator.ts'), [JSON.stringify(job)], {
+export function runJob(job: Job): Promise<Result> {
+  return runGenerator(join(import.meta.dirname, 'generator.ts'), job, JOB_TIMEOUT_MS)
+}
+
+/** Uses a new process, because a generator replaces globals and leaves thousands of clients behind. */
+export async function runGenerator<Output>(script: string, job: object, timeoutMs: number): Promise<Output> {
+  const generator = fork(script, [JSON.stringify(job)], {
     // The generator has one core, so helper threads would only slow down its garbage collector.
     execArgv: ['--max-semi-space-size=64', '--single-threaded-gc'],
     serialization: 'advanced',
-    timeout: JOB_TIMEOUT_MS,
+    timeout: timeoutMs,
   })
-  let result: Result | undefined
-  generator.on('message', (message) => (result = message as Result))
+  let result: Output | undefined
+  generator.on('message', (message) => (result = message as Output))
   await once(generator, 'close')
-  if (!result) throw new Error(`the scenario "${job.scenario.title}" did not finish`)
+  if (!result) throw new Error('the run did not finish')
   return result
 }

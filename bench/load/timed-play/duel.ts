@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { GamemeshError, GameSession, Match } from '../../../src/client/index.ts'
-import type { Move, State } from '../../../test/support/load/timed-rules.ts'
+import { type Move, type State, TURN_MS } from '../../../test/support/load/timed-rules.ts'
 
 const MIN_THINKING_MS = 1_000
 const MAX_THINKING_MS = 7_000
@@ -29,12 +29,15 @@ export class Duel implements Disposable {
   /** If true, the first player moves at once and the second never does, so a timer is always about to fire. */
   readonly hasIdlePlayer: boolean
   matchId = ''
+  readonly #turnMs: number
   #nextMoveId = 0
   #isStopped = false
 
-  constructor(sessions: readonly [GameSession, GameSession], hasIdlePlayer: boolean) {
+  /** `turnMs` applies from the second turn on. */
+  constructor(sessions: readonly [GameSession, GameSession], hasIdlePlayer: boolean, turnMs = TURN_MS) {
     this.sessions = sessions
     this.hasIdlePlayer = hasIdlePlayer
+    this.#turnMs = turnMs
   }
 
   async start(): Promise<void> {
@@ -84,7 +87,7 @@ export class Duel implements Disposable {
   async #move(match: TimedMatch, turn: number): Promise<void> {
     const id = this.#nextMoveId++
     try {
-      await match.move({ id, turn })
+      await match.move({ id, turn, nextTurnMs: this.#turnMs })
       // The final state may have been read before this move was applied.
       if (!this.#isStopped) this.acknowledgedMoveIds.push(id)
     } catch (error) {
