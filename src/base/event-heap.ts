@@ -2,7 +2,7 @@ interface TimedEvent {
   readonly atMs: number
   /** Events that are due at the same time fire in the order they were scheduled. */
   readonly order: number
-  readonly fire: () => void
+  fire: () => void
   isCanceled: boolean
 }
 
@@ -17,6 +17,8 @@ export class EventHeap {
     this.#push(event)
     return () => {
       event.isCanceled = true
+      // The event stays in the heap until it is due, and must not keep its callback's objects in memory for that long.
+      event.fire = doNothing
     }
   }
 
@@ -62,6 +64,8 @@ export class EventHeap {
     heap[index] = event
   }
 }
+
+function doNothing(): void {}
 
 function isBefore(a: TimedEvent, b: TimedEvent): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order)

@@ -119,8 +119,8 @@ export async function every<T>(
   }
 }
 
-/** Decides which work goes first when the store is overloaded. */
-export type Priority = 'high' | 'normal' | 'low'
+/** Decides which work goes first when the store is overloaded. `move` is for the moves and timers that may wait for long. */
+export type Priority = 'move' | 'high' | 'normal' | 'low'
 
 /** A deadline carries these because every store and network call already receives it. */
 export interface DeadlineOptions {

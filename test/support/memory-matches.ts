@@ -117,6 +117,7 @@ export function memoryMatchmaking(
   const deps: ServerDeps = {
     ...memoryMatchPorts(),
     region: 'eu',
+    loadShedder: { admitTimer: async () => {} },
     storeLimit: IDLE_STORE_LIMIT,
     health: { problem: undefined, measured: {}, clock: { isSwitching: false } },
     findRegion: async () => undefined,
@@ -126,7 +127,11 @@ export function memoryMatchmaking(
     ...overrides,
   }
   const { discovery = NO_PEERS } = cluster
-  const outageMonitor = new OutageMonitor({ ...deps, blockedMs: () => 0 })
+  const outageMonitor = new OutageMonitor({
+    ...deps,
+    blockedMs: () => 0,
+    saturation: { isLoopSaturated: false },
+  })
   const { peerMonitor, readLeases } = monitorPeers({ ...deps, discovery, outageMonitor })
   const matchmaking = composeMatchmaking(deps, {
     servers: { list: () => [] },

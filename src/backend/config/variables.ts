@@ -78,7 +78,7 @@ const common = {
   }),
   REQUEST_TIMEOUT_SECONDS: timeout({
     default: undefined,
-    desc: 'Time limit for handling a request, including forwarding. Default: CASSANDRA_TIMEOUT_SECONDS',
+    desc: 'Time limit for handling a request, including forwarding. A move can wait longer. Default: CASSANDRA_TIMEOUT_SECONDS',
   }),
   SHUTDOWN_TIMEOUT_SECONDS: timeout({
     default: 10,

@@ -3,6 +3,7 @@ import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, type Priority, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
 import type { MatchFields } from './match.ts'
+import { MAX_MOVE_WAIT_MS } from './writes/limits.ts'
 
 const STORE_TIMEOUT_MS = 5_000
 
@@ -13,6 +14,7 @@ export class BackgroundWork {
   readonly #tracer: BackgroundTracer | undefined
   readonly #stop = new AbortController()
   readonly #running = new Set<Promise<unknown>>()
+  readonly #timerDeadlines = new Set<Deadline>()
 
   constructor(runtime: Runtime, log: Logger, tracer: BackgroundTracer | undefined) {
     this.#runtime = runtime
@@ -44,6 +46,20 @@ export class BackgroundWork {
     return withDeadline(this.#runtime, STORE_TIMEOUT_MS, work, priority, span)
   }
 
+  /** Lets a timer wait for the store as long as a move does, until `cancelTimers` is called. */
+  withTimerTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
+    const track = (deadline: Deadline) => {
+      this.#timerDeadlines.add(deadline)
+      return work(deadline).finally(() => this.#timerDeadlines.delete(deadline))
+    }
+    return withDeadline(this.#runtime, MAX_MOVE_WAIT_MS, track, 'move')
+  }
+
+  /** A canceled timer stays due, so it is retried or left to another server. */
+  cancelTimers(reason: string): void {
+    for (const deadline of this.#timerDeadlines) deadline.cancel(reason)
+  }
+
   /** Starts a tracing span, or returns undefined if none of the match's tickets is traced. */
   startSpan(name: string, { trace, matchId, queue }: MatchFields): Span | undefined {
     return (
@@ -54,6 +70,7 @@ export class BackgroundWork {
   /** Ends the work that is sleeping, and waits for the rest. */
   async stop(): Promise<void> {
     this.#stop.abort()
+    this.cancelTimers('the server is stopping')
     await Promise.all(this.#running)
   }
 }

@@ -5,7 +5,7 @@ import type { Deadline, Priority, Runtime } from '../../base/runtime-port.ts'
 import { AdaptiveLimit } from './adaptive-limit.ts'
 
 /** While calls of every priority are queued, they start in these proportions, so that no priority starves. */
-const SHARES: Readonly<Record<Priority, number>> = { high: 8, normal: 4, low: 1 }
+const SHARES: Readonly<Record<Priority, number>> = { move: 8, high: 8, normal: 4, low: 1 }
 /** The maximum queue length for each priority. */
 export const MAX_QUEUED_CALLS = 20_000
 /**
@@ -16,6 +16,8 @@ const MAX_WAIT_RATIO = 1 / 2
 /** The store counts as overloaded for `OVERLOAD_MEMORY_MS` after a call was shed or waited this long. */
 const OVERLOAD_WAIT_MS = 1_000
 const OVERLOAD_MEMORY_MS = 5_000
+/** A move that has waited this long is not shed, but counts like a shed high-priority call, which can start a surge. */
+const DELAYED_MOVE_MS = 2_500
 
 /** All shed calls share this error, because capturing a stack trace would cost more than the rest of the rejection. */
 const SHED = new OverloadedError('the store is overloaded, so the call was not sent; retry later')
@@ -40,12 +42,13 @@ export class StoreLimit {
   readonly #idleMs: () => number
   readonly #limit = new AdaptiveLimit()
   readonly #queues: Readonly<Record<Priority, Queue>> = {
+    move: { calls: new EventHeap(), length: 0, shed: 0 },
     high: { calls: new EventHeap(), length: 0, shed: 0 },
     normal: { calls: new EventHeap(), length: 0, shed: 0 },
     low: { calls: new EventHeap(), length: 0, shed: 0 },
   }
   /** The order of a weighted round robin, in which each queue appears as often as its share. */
-  readonly #turns = (['high', 'normal', 'low'] as const).flatMap((priority) =>
+  readonly #turns = (['move', 'high', 'normal', 'low'] as const).flatMap((priority) =>
     Array.from({ length: SHARES[priority] }, () => this.#queues[priority]),
   )
   #turn = 0
@@ -78,7 +81,7 @@ export class StoreLimit {
     return this.#runtime.monotonicNowMs() - this.#overloadedAtMs < OVERLOAD_MEMORY_MS
   }
 
-  /** When a keep-alive, a heartbeat or another high-priority call was last shed. */
+  /** When a keep-alive, a heartbeat or another high-priority call was last shed, or a move was last delayed for long. */
   get lastHighShedAtMs(): number {
     return this.#lastHighShedAtMs
   }
@@ -113,6 +116,7 @@ export class StoreLimit {
         const nowMs = this.#runtime.monotonicNowMs()
         if (nowMs >= shedAtMs && !this.#admitted.has(deadline)) return resolve(this.#shed(queue))
         if (nowMs - queuedAtMs >= OVERLOAD_WAIT_MS) this.#recordOverload()
+        if (priority === 'move' && nowMs - queuedAtMs >= DELAYED_MOVE_MS) this.#lastHighShedAtMs = nowMs
         resolve(this.#start(operation, deadline, call, nowMs - queuedAtMs))
       })
       const stopListening = deadline.onAbort(() => {
@@ -153,10 +157,14 @@ export class StoreLimit {
     }
   }
 
+  get #hasQueuedCalls(): boolean {
+    const { move, high, normal, low } = this.#queues
+    return move.length + high.length + normal.length + low.length > 0
+  }
+
   #startQueued(): void {
-    const { high, normal, low } = this.#queues
-    if (high.length + normal.length + low.length > 0) this.#shedOverdue()
-    while (high.length + normal.length + low.length > 0 && this.#inFlight < this.current)
+    if (this.#hasQueuedCalls) this.#shedOverdue()
+    while (this.#hasQueuedCalls && this.#inFlight < this.current)
       this.#turns[this.#turn++ % this.#turns.length]?.calls.take()?.fire()
   }
 
@@ -168,7 +176,8 @@ export class StoreLimit {
 
   #shed(queue: Queue): Promise<never> {
     queue.shed += 1
-    if (queue === this.#queues.high) this.#lastHighShedAtMs = this.#runtime.monotonicNowMs()
+    if (queue === this.#queues.high || queue === this.#queues.move)
+      this.#lastHighShedAtMs = this.#runtime.monotonicNowMs()
     this.#recordOverload()
     return Promise.reject(SHED)
   }

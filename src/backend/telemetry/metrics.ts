@@ -34,6 +34,7 @@ export interface GaugeSources {
   readonly liveFeeds: () => number
   readonly feedsByClient: () => ReadonlyMap<ClientLabel, number>
   readonly storeLimit: Pick<StoreLimit, 'current' | 'inFlight' | 'count'>
+  readonly saturation: { readonly ratio: number }
   readonly discovery: Pick<ServerDiscovery, 'canRenewLease' | 'leases' | 'runId'>
   readonly health: Pick<ServerHealth, 'problem'> & { clock: Pick<ServerHealth['clock'], 'leaseFields'> }
   readonly regionAvailability: () => ReadonlyMap<string, boolean>
@@ -138,6 +139,11 @@ export function createMetrics(
       )
       const skewSeconds = () => (health.clock.leaseFields.clockSkewMs ?? 0) / 1_000
       gauge('clock_skew_seconds', "How far this machine's clock is ahead of the store's.", skewSeconds)
+      gauge(
+        'saturation_ratio',
+        'The recent utilization of the event loop or of the store limit, whichever is higher. Near 1, moves wait.',
+        () => sources.saturation.ratio,
+      )
       gauge('store_limit', 'The adaptive limit on concurrent store calls.', () => storeLimit.current)
       gauge('store_calls_in_flight', 'Store calls that are in flight.', () => storeLimit.inFlight)
       gauges(

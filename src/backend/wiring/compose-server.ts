@@ -28,7 +28,7 @@ export interface ComposedServer {
 /** Builds a main or regional server. Production and the simulation both call this function. */
 export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const deps = limitStores(unlimitedDeps)
-  const { config, storeLimit, health, reportDiscard, runtime, log } = deps
+  const { config, storeLimit, loadShedder, health, reportDiscard, runtime, log } = deps
   const events: ServerEvents = new EventEmitter()
   const auth = composeAuth(deps)
   const cluster = composeCluster(deps, events)
@@ -41,6 +41,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       ...deps.matchmaking,
       region: config.region,
       storeLimit,
+      loadShedder,
       health,
       findRegion,
       reportDiscard,
@@ -49,7 +50,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     },
     cluster,
   )
-  const requests = composeRequests(deps, events, matchmaking)
+  const requests = composeRequests(deps, events, cluster, matchmaking)
   const core = { auth, cluster, sessions, role, players, matchmaking, requests }
   const feeds = composeLiveFeeds(deps, events, core)
   const webConsole = composeConsole(deps, events, auth, cluster, sessions, matchmaking, feeds)
@@ -60,6 +61,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     liveFeeds: () => feeds.size,
     feedsByClient: () => feeds.countByClient(),
     storeLimit,
+    saturation: deps.saturation,
     discovery: cluster.discovery,
     health,
     regionAvailability: () => cluster.regionHealth.availabilityByRegion(),

@@ -1,17 +1,20 @@
-import { LoadShedder } from '../../platform/http/middleware/load-shedding.ts'
 import type { RequestEvents } from '../../platform/http/middleware/request-log.ts'
 import { Moves } from '../api/handlers/moves.ts'
-import type { ComposeDeps } from './deps.ts'
+import { Newcomers } from '../api/handlers/newcomers.ts'
+import { PendingMoves } from '../api/handlers/pending-moves.ts'
+import type { ClusterFeature } from './cluster.ts'
 import type { ServerEvents } from './events.ts'
+import type { LimitedDeps } from './limited-stores.ts'
 import type { MatchmakingFeature } from './matchmaking.ts'
 
 export type RequestsFeature = ReturnType<typeof composeRequests>
 
 /** Builds what the Express app shares with the WebSockets, which also accept moves. */
 export function composeRequests(
-  { config: { requestTimeoutMs }, metrics, tracer, runtime, log }: ComposeDeps,
+  { config: { requestTimeoutMs }, loadShedder, saturation, metrics, tracer, runtime, log }: LimitedDeps,
   serverEvents: ServerEvents,
-  { appDeps: { matches, viewer } }: MatchmakingFeature,
+  { outageMonitor }: ClusterFeature,
+  { appDeps: { matches, viewer }, followedTickets }: MatchmakingFeature,
 ) {
   const events: RequestEvents = {
     requestFinished(route, method, status, seconds) {
@@ -19,7 +22,18 @@ export function composeRequests(
       serverEvents.emit('requestFinished', route, status, seconds)
     },
   }
-  const loadShedder = new LoadShedder({ runtime, log, requestTimeoutMs })
-  const moves = new Moves({ matches, viewer, loadShedder, events, requestTimeoutMs, tracer, runtime, log })
-  return { events, loadShedder, moves }
+  const pendingMoves = new PendingMoves({ outageMonitor, runtime })
+  const moves = new Moves({
+    matches,
+    viewer,
+    loadShedder,
+    pendingMoves,
+    events,
+    requestTimeoutMs,
+    tracer,
+    runtime,
+    log,
+  })
+  const newcomers = new Newcomers({ saturation, pendingMoves, tickets: followedTickets })
+  return { events, loadShedder, moves, newcomers }
 }

@@ -5,6 +5,8 @@ import type { RequestContext } from '#src/base/request-context.ts'
 import type { Runtime } from '#src/base/runtime-port.ts'
 import type { PlacementPort, RegionDirectory, SessionsPort } from '#src/backend/api/ports.ts'
 import { Moves } from '#src/backend/api/handlers/moves.ts'
+import { Newcomers } from '#src/backend/api/handlers/newcomers.ts'
+import { PendingMoves } from '#src/backend/api/handlers/pending-moves.ts'
 import { ClusterFailures } from '#src/backend/console/cluster-failures.ts'
 import { type AppDeps, createApp } from '#src/backend/app.ts'
 import { Access } from '#src/backend/auth/access.ts'
@@ -160,6 +162,7 @@ export class FakeDeps {
     const region = role === 'main' ? 'main' : 'eu'
     const requestDeps = { runtime, log, requestTimeoutMs: REQUEST_TIMEOUT_MS }
     const loadShedder = new LoadShedder(requestDeps)
+    const pendingMoves = new PendingMoves({ outageMonitor: { hasLostStore: false }, runtime })
     const { appDeps: matchmaking, matches } = memoryMatchmaking(runtime)
     return {
       ...requestDeps,
@@ -174,6 +177,7 @@ export class FakeDeps {
       access: new Access({ credentials: clusterCredentials(), clock: runtime, region, isLocal: true }),
       rateLimiter: new RateLimiter(runtime, log),
       loadShedder,
+      newcomers: new Newcomers({ saturation: { isSaturated: false }, pendingMoves, tickets: undefined }),
       acceptWebSocket: acceptSimSocket,
       starts: {
         start: (request, forwarded, context) => {
@@ -195,7 +199,7 @@ export class FakeDeps {
       players: new PlayerService(memoryPlayers(), runtime, []),
       scoreWriters: 'players',
       ...matchmaking,
-      moves: new Moves({ ...requestDeps, ...matchmaking, loadShedder }),
+      moves: new Moves({ ...requestDeps, ...matchmaking, loadShedder, pendingMoves }),
       feeds: {
         access: { needsToken: () => false },
         admit: async () => {

@@ -11,6 +11,7 @@ import type { SessionStore } from '#src/backend/sessions/ports.ts'
 import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
 import { memorySessionStore } from '../memory-session-store.ts'
 import { createMetrics } from '#src/backend/telemetry/metrics.ts'
+import type { Runtime } from '#src/base/runtime-port.ts'
 import { clusterCredentials } from '../cluster-credentials.ts'
 import { httpRuntime, type LogLine, recordingLog } from './api-fixture.ts'
 
@@ -42,6 +43,7 @@ export const CONFIG: MainConfig = {
 
 export interface MainServer extends ComposedServer {
   readonly app: Express
+  readonly runtime: Runtime
   readonly state: { isStopping: boolean }
   readonly store: SessionStore
   readonly lines: LogLine[]
@@ -89,5 +91,5 @@ export function newMain(
     ...overrides,
   })
   const app = createApp(server.appDeps)
-  return { ...server, app, state, store, lines, nowMs: () => runtime.wallNowMs(), advance }
+  return { ...server, app, state, store, lines, runtime, nowMs: () => runtime.wallNowMs(), advance }
 }

@@ -4,6 +4,7 @@ import { GUEST_CLAIM } from '#src/backend/auth/guest-tokens.ts'
 import type { AllocationRequest } from '#src/backend/matches/ports.ts'
 import type { MeshEvents } from '#src/backend/regions/discovery/mesh-port.ts'
 import { parseRegistryRows } from '#src/backend/regions/discovery/server-registry.ts'
+import type { ComposeDeps } from '#src/backend/wiring/deps.ts'
 import type { MatchmakingPorts } from '#src/backend/wiring/matchmaking.ts'
 import { clusterCredentials } from '../cluster-credentials.ts'
 import { memoryMatchPorts, memoryMatchStore, testQueues } from '../memory-matches.ts'
@@ -36,6 +37,7 @@ export const QUEUES = testQueues(
 export function matchServer(
   cluster: 'protected' | 'open' = 'protected',
   ports: Partial<MatchmakingPorts> = {},
+  deps: Pick<ComposeDeps, 'idleMs'> = {},
 ) {
   const allocations: AllocationRequest[] = []
   const allocate = async (_url: string, request: AllocationRequest) =>
@@ -44,6 +46,7 @@ export function matchServer(
   let events: MeshEvents
   const server = newMain({}, cluster === 'protected' ? PLAYER_KEY : undefined, {
     matchmaking: memoryMatchPorts({ queues: QUEUES, store, allocator: { allocate }, ...ports }),
+    ...deps,
     registry: { read: async () => parseRegistryRows([]), renewLease: async () => {}, put: async () => {} },
     openMesh: async (opened) => {
       events = opened

@@ -10,11 +10,14 @@ import {
   type MessageEdit,
   readMessages,
   TEXT_FRAME,
+  textFrame,
 } from './websocket-frames.ts'
 
 const BAD_GATEWAY = 'HTTP/1.1 502 Bad Gateway\r\nConnection: close\r\nContent-Length: 0\r\n\r\n'
 const REQUEST_LINE = /^[A-Z]+ (\/\S*) HTTP\/1\.1\r\n/
 const MATCH_MESSAGE_TYPE = /(?<=\{"type":")(?:ticket|match|state)(?=")/g
+/** This keeps a short pause of the machine from looking like silence. */
+const REPEAT_INTERVAL_MS = 250
 const UPDATE_ID = /"update_id":"([^"]+)"/
 
 /** An HTTP request or a WebSocket handshake. */
@@ -135,6 +138,20 @@ export class FaultyProxy {
   closeSockets(code: number): void {
     const frame = Buffer.from([CLOSE_FRAME, 2, code >> 8, code & 0xff])
     for (const socket of this.#feedClients) socket.end(frame)
+  }
+
+  /** Sends a message on the existing WebSockets as a server would. */
+  sendMessage(message: Message): void {
+    for (const socket of this.#feedClients) socket.write(textFrame(message))
+  }
+
+  /** Keeps sending a message on the existing WebSockets, and resolves after `durationMs`. */
+  async repeatMessage(message: Message, durationMs: number): Promise<void> {
+    const endMs = performance.now() + durationMs
+    while (performance.now() < endMs) {
+      this.sendMessage(message)
+      await sleep(REPEAT_INTERVAL_MS)
+    }
   }
 
   /** Closes the connection halfway through the next message from a server. */

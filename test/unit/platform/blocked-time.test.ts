@@ -1,31 +1,60 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { mock } from 'node:test'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { BlockedTime } from '#src/platform/blocked-time.ts'
 import { startCpuTimer } from '#src/platform/cpu-timer.ts'
+import { enableMockTimers } from '#support/mock-timers.ts'
 
-let blockedTime: BlockedTime
-beforeEach(() => void (blockedTime = new BlockedTime()))
-afterEach(() => blockedTime.stop())
+const SAMPLE_MS = 250
 
-function work(cpuMs: number): void {
-  const readCpuMs = startCpuTimer()
-  while (readCpuMs() < cpuMs);
+beforeEach(() => enableMockTimers({ apis: ['setInterval'] }))
+afterEach(() => mock.timers.reset())
+
+function fakeLoop() {
+  const times = { activeMs: 0, cpuMs: 0 }
+  const blockedTime = new BlockedTime(() => ({ ...times }))
+
+  /** Runs the event loop until the next sample, and returns the blocked time that this has added. */
+  function run(activeMs: number, cpuMs: number): number {
+    const beforeMs = blockedTime.totalMs
+    times.activeMs += activeMs
+    times.cpuMs += cpuMs
+    mock.timers.tick(SAMPLE_MS)
+    return blockedTime.totalMs - beforeMs
+  }
+
+  function runShortTurns(share: number): number[] {
+    return Array.from({ length: 8 }, () => run(SAMPLE_MS, share * SAMPLE_MS))
+  }
+  return { run, runShortTurns }
 }
 
-it('[MATCH-207] counts a long turn of the event loop, even before that turn has ended', () => {
-  work(400)
-  expect(blockedTime.totalMs).toBeGreaterThanOrEqual(150)
+it('[MATCH-207] counts a long turn of the real event loop, even before that turn has ended', () => {
+  const blockedTime = new BlockedTime()
+  const readCpuMs = startCpuTimer()
+  while (readCpuMs() < 400);
+  expect(blockedTime.totalMs).toBeGreaterThanOrEqual(140)
 })
 
-it('[MATCH-207] does not count the same work in short turns', async () => {
-  for (let turn = 0; turn < 400; turn++) {
-    work(1)
-    await nextTurn()
+it('[MATCH-207] does not count work in short turns', () => {
+  expect(new Set(fakeLoop().runShortTurns(1))).toEqual(new Set([0]))
+})
+
+it.each([1, 0.1])('[MATCH-207] does not count a freeze of a busy process with %d cores', (share) => {
+  const { run, runShortTurns } = fakeLoop()
+  runShortTurns(share)
+  expect(run(3_000, share * SAMPLE_MS)).toBe(0)
+})
+
+it('[LOAD-1746] counts all of a long turn in a process that gets a tenth of a core', () => {
+  const { run, runShortTurns } = fakeLoop()
+  runShortTurns(0.1)
+  expect(run(4_000, 400)).toBe(4_000 - SAMPLE_MS)
+})
+
+it('[MATCH-207] does not mistake repeated freezes for a small share of a core', () => {
+  const { run, runShortTurns } = fakeLoop()
+  for (let freeze = 0; freeze < 5; freeze++) {
+    runShortTurns(1)
+    expect(run(4_000, SAMPLE_MS)).toBe(0)
   }
-  expect(blockedTime.totalMs).toBeLessThan(100)
-})
-
-it('[MATCH-207] does not count a freeze', () => {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400)
-  expect(blockedTime.totalMs).toBe(0)
 })

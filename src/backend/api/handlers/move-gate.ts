@@ -1,8 +1,10 @@
-import type { Priority, Runtime } from '../../../base/runtime-port.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
 import { TokenBuckets } from '../../../base/token-buckets.ts'
 import type { Caller } from '../../../platform/http/callers.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 import { MOVES_PER_SECOND } from '../../matches/match-config.ts'
+
+export type MovePriority = 'high' | 'normal' | 'low'
 
 const LIMITS = { burstUnits: MOVES_PER_SECOND, msPerUnit: 1_000 / MOVES_PER_SECOND }
 const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`
@@ -23,7 +25,7 @@ export class MoveGate {
   /** If the move has not waited for the load shedder yet, `apply` receives a function that does. */
   async run<T>(
     caller: Caller,
-    waitForShedder: (priority: Priority) => Promise<void>,
+    waitForShedder: (priority: MovePriority) => Promise<void>,
     apply: (admit?: () => Promise<void>) => Promise<T>,
   ): Promise<T> {
     // The studio's backend moves for many players, so it has no limit.

@@ -1,6 +1,5 @@
 import type { RequestHandler } from 'express'
 import type { z } from 'zod'
-import type { Priority } from '../../../base/runtime-port.ts'
 import { sendJson } from '../../../platform/http/express.ts'
 import type { RequestLocals } from '../../../platform/http/locals.ts'
 import { authorize } from '../../../platform/http/middleware/auth.ts'
@@ -15,19 +14,23 @@ import {
 import type { MoveOutcome, SocketMove } from '../../live/player-feed.ts'
 import type { MatchService } from '../../matches/match-service.ts'
 import type { Match } from '../../matches/match.ts'
+import { MAX_MOVE_WAIT_MS } from '../../matches/writes/limits.ts'
 import { matchParams, moveMessage, moveRequest } from '../../schemas/match-requests.ts'
 import { type MatchViewer, memberMatchView } from '../../schemas/match-views.ts'
 import { memberId, parseBody } from '../validation/match-request.ts'
 import { problemDetails } from '../middleware/middleware.ts'
-import { MoveGate } from './move-gate.ts'
+import { MoveGate, type MovePriority } from './move-gate.ts'
+import type { PendingMoves } from './pending-moves.ts'
 import { validate } from '../validation/validate.ts'
 
 export const MOVE_ROLES = ['player', 'operator'] as const
+const RESPONSE_MARGIN_MS = 5_000
 const ROUTE_NAME = '/game/matches/{match_id}/moves'
 
 export interface MovesDeps extends RequestContextDeps, RequestLogDeps {
   readonly matches: Pick<MatchService, 'move'>
   readonly loadShedder: LoadShedder
+  readonly pendingMoves: Pick<PendingMoves, 'find' | 'add'>
   readonly viewer: MatchViewer
 }
 
@@ -51,6 +54,8 @@ export class Moves {
   /** Mount this after the middleware that authenticates the caller and reads the body. */
   readonly handleRequest: RequestHandler = async (req, res) => {
     const { locals } = res
+    // The connection would otherwise be closed for its silence while the move waits.
+    res.setTimeout(MAX_MOVE_WAIT_MS + RESPONSE_MARGIN_MS)
     const parse = () => {
       const body = parseBody(moveRequest, req.body)
       const userId = memberId(locals.caller, body.user_id)
@@ -90,8 +95,13 @@ export class Moves {
 
   /** A move that has to wait in the backlog is parsed afterward, so that a flood costs little until then. */
   #apply(parse: () => ParsedMove, locals: RequestLocals, isDisconnected: () => boolean): Promise<Match> {
-    const { matches, loadShedder } = this.#deps
-    const waitForShedder = (priority: Priority) => loadShedder.admit(locals, isDisconnected, priority)
+    const { matches, loadShedder, pendingMoves } = this.#deps
+    const waitForShedder = (priority: MovePriority) => {
+      if (priority === 'high') return loadShedder.admitMove(locals, isDisconnected)
+      return priority === 'low'
+        ? loadShedder.admitWhenIdle(locals)
+        : loadShedder.admit(locals, isDisconnected)
+    }
 
     return this.#gate.run(locals.caller, waitForShedder, async (admit) => {
       const body = parse()
@@ -105,7 +115,14 @@ export class Moves {
         stateVersion: body.state_version,
         updateId: body.update_id,
       }
-      return matches.move(body.match_id, move, locals.context, admit)
+      const earlierCopy = pendingMoves.find(body.match_id, move)
+      if (earlierCopy) return earlierCopy
+
+      // Only a player's first move in flight may wait for long. Otherwise, 100 guests could queue 500 moves per second.
+      if (!admit) return matches.move(body.match_id, move, locals.context)
+      return pendingMoves.add(body.match_id, move, isDisconnected, (deadline, isAbandoned) =>
+        matches.move(body.match_id, move, { deadline }, { admit, isAbandoned }),
+      )
     })
   }
 }

@@ -22,6 +22,7 @@ import { RegionNotFoundError } from '../../regions/errors.ts'
 import { type MatchViewer, stateView, ticketView } from '../../schemas/match-views.ts'
 import { MAX_LISTED_REGIONS } from '../../schemas/problem.ts'
 import { ActiveSessionExistsError } from '../../sessions/errors.ts'
+import type { Newcomers } from '../handlers/newcomers.ts'
 
 /** This limit is many times the size of any valid body. */
 export const MAX_BODY_BYTES = 16 * 1024
@@ -44,6 +45,8 @@ export interface Middleware extends Auth {
   readonly matchBytes: RequestHandler
   /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler
+  /** While moves are waiting, rejects the requests that would add players or are not urgent. Call it in the handler. */
+  readonly newcomers: Pick<Newcomers, 'checkCapacity' | 'checkCapacityFor'>
   /** Counts expensive work against a player's rate limit. `allow` has already counted one unit for the request. */
   readonly charge: (caller: Caller, units: number) => void
 }
@@ -52,9 +55,15 @@ export interface MiddlewareDeps {
   readonly access: Authenticator
   readonly rateLimiter: RateLimiter
   readonly loadShedder: LoadShedder
+  readonly newcomers: Middleware['newcomers']
 }
 
-export function createMiddleware({ access, rateLimiter, loadShedder }: MiddlewareDeps): Middleware {
+export function createMiddleware({
+  access,
+  rateLimiter,
+  loadShedder,
+  newcomers,
+}: MiddlewareDeps): Middleware {
   const charge = (caller: Caller, units: number) => rateLimiter.charge(caller, units)
   const bodyOptions = {
     maxBytes: MAX_BODY_BYTES,
@@ -83,6 +92,7 @@ export function createMiddleware({ access, rateLimiter, loadShedder }: Middlewar
       },
     }),
     shedLoad: loadShedder.middleware,
+    newcomers,
     charge,
   }
 }

@@ -29,7 +29,7 @@ export interface PlayersRouterDeps {
  */
 export function playersRouter(
   { players, scoreWriters }: PlayersRouterDeps,
-  { allow, jsonBytes, shedLoad, charge }: Middleware,
+  { allow, jsonBytes, shedLoad, newcomers, charge }: Middleware,
 ): Router {
   const router = createRouter()
 
@@ -37,6 +37,7 @@ export function playersRouter(
     .route('/game/players')
     .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const { limit } = validate(bestPlayersQuery, req.query)
+      newcomers.checkCapacity(res.locals)
       charge(res.locals.caller, readingCost(limit))
       res.type('json').send(rankingJson(await players.cachedBest(limit, res.locals.context)))
     })

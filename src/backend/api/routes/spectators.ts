@@ -13,7 +13,7 @@ import { noQuery, validate } from '../validation/validate.ts'
 /** The extra rate limit units of a poll that reads the store, as every poll of a random ID does. */
 export const READ_COST = 9
 
-export interface SpectatorsRouterDeps extends Pick<MiddlewareDeps, 'access' | 'loadShedder'> {
+export interface SpectatorsRouterDeps extends Pick<MiddlewareDeps, 'access' | 'loadShedder' | 'newcomers'> {
   readonly spectators: Pick<SpectatorCache, 'poll'>
   readonly runtime: Runtime
   readonly log: Logger
@@ -23,6 +23,7 @@ export function spectatorsRouter({
   spectators,
   access,
   loadShedder,
+  newcomers,
   runtime,
   log,
 }: SpectatorsRouterDeps): Router {
@@ -30,6 +31,7 @@ export function spectatorsRouter({
   const { allowStrictly, charge } = createMiddleware({
     access,
     loadShedder,
+    newcomers,
     rateLimiter: new RateLimiter(runtime, log),
   })
   const allowSpectator = allowStrictly('player', 'game-server', 'operator')
@@ -39,6 +41,7 @@ export function spectatorsRouter({
     .route('/game/matches/:match_id/public')
     .get(logQuietly, allowSpectator, noQuery, loadShedder.lowPriorityMiddleware, async (req, res) => {
       const matchId = (res.locals.matchId = validate(matchParams, req.params).match_id)
+      newcomers.checkCapacity(res.locals)
       try {
         const response = await spectators.poll(matchId, () => charge(res.locals.caller, READ_COST))
         res.type('json').send(spectatorBody(response))

@@ -17,7 +17,10 @@ export interface StartsRouterDeps extends ForwardingDeps {
 }
 
 /** The route that starts a session. The main server forwards each request to the same route in a region. */
-export function startsRouter(deps: StartsRouterDeps, { allow, json, shedLoad }: Middleware): Router {
+export function startsRouter(
+  deps: StartsRouterDeps,
+  { allow, json, shedLoad, newcomers }: Middleware,
+): Router {
   const start: RequestHandler = async (req, res) => {
     const { locals } = res
     // A forwarded start passes, because its caller is the main server, which has already counted it.
@@ -26,6 +29,7 @@ export function startsRouter(deps: StartsRouterDeps, { allow, json, shedLoad }: 
 
     try {
       const request = parseStart(req, locals, deps.runtime)
+      await newcomers.checkCapacityFor(request.userId, locals)
       respond(res, await deps.starts.start(request, locals.isForwarded === true, locals.context))
     } finally {
       // Only new sessions count, so that page reloads and retries during an outage cannot use up the limit.

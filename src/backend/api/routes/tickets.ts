@@ -43,7 +43,7 @@ export interface TicketsRouterDeps {
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
 export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): Router {
   const { queues, tickets, lobbies, viewer, rateLimiter } = deps
-  const { allowStrictly, jsonBytes, shedLoad } = middleware
+  const { allowStrictly, jsonBytes, shedLoad, newcomers } = middleware
   const allow = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()
 
@@ -53,6 +53,7 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
       let body = validate(ticketRequest, parseJsonObject(req.body, parseJson))
+      await newcomers.checkCapacityFor(userId, res.locals)
       const isFromBackend = actsForAnyUser(caller) || undefined
       let isProfileLocked = body.profile === undefined ? undefined : isFromBackend
 

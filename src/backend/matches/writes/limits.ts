@@ -8,6 +8,8 @@ import { TIMER_GRACE_MS } from './catch-up.ts'
  * after the store has recovered. Overlapping is safe, because every write is conditional.
  */
 export const MAX_LOCK_MS = 2_000
+/** Clients keep trying for two minutes, so a move that reaches this limit still gets another attempt. */
+export const MAX_MOVE_WAIT_MS = 60_000
 const BACKOFF_STEP_MS = 20
 /** A longer wait could let another server's timer overtake a move that was in time. */
 const MAX_BACKOFF_MS = 0.75 * TIMER_GRACE_MS

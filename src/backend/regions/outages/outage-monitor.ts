@@ -19,6 +19,9 @@ const MAX_PROBE_TIMEOUT_MS = 30_000
 const RECENT_SUCCESS_MS = 1_200
 /** Players get a message in each phase. It pauses their clocks for the grace period, so the next must arrive sooner. */
 const PHASE_MS = GRACE_MS - 2_000
+/** A probe takes about this many turns of the event loop. */
+const TURNS_PER_PROBE = 4
+const MAX_PROBES_WITHOUT_SUCCESS = TURNS_PER_PROBE + 2
 /** A frozen Cassandra node fails fewer probes in this time, because the driver soon stops using it. */
 const FLAPPING_FAILURES = 6
 const FLAPPING_WINDOW_MS = 30_000
@@ -27,6 +30,7 @@ export interface OutageMonitorDeps {
   readonly store: { check(deadline: Deadline): Promise<void> }
   /** Returns the total time for which this server's own work has blocked its event loop. */
   readonly blockedMs: () => number
+  readonly saturation: { readonly isLoopSaturated: boolean }
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -48,6 +52,9 @@ export class OutageMonitor {
   #ended: readonly Outage[] = []
   /** Undefined until the monitor starts. */
   #lastSuccess: { readonly atMs: number; readonly blockedMs: number } | undefined
+  #probesSinceSuccess = 0
+  /** The blocked time since the last success, as last measured. */
+  #knownBlockedMs = 0
   /** When the latest probes failed, newest first. */
   #failedAtMs: readonly number[] = []
   /** Undefined until the registry has been read. */
@@ -70,6 +77,17 @@ export class OutageMonitor {
 
   get isInOutage(): boolean {
     return this.#current() !== undefined
+  }
+
+  /**
+   * True if the players should try another server. On a saturated server, a probe takes several long turns, so even a
+   * healthy store can be silent for seconds. Such a server counts its probes instead of the time.
+   */
+  get hasLostStore(): boolean {
+    const { saturation } = this.#deps
+    return saturation.isLoopSaturated
+      ? this.#probesSinceSuccess > MAX_PROBES_WITHOUT_SUCCESS
+      : this.isInOutage
   }
 
   /** True while probes keep failing, even if the successes between them prevent an outage. */
@@ -123,7 +141,11 @@ export class OutageMonitor {
   async #probe(): Promise<void> {
     const { store, runtime, log } = this.#deps
     // A blocked event loop would otherwise let every probe time out before its response is read.
-    const timeoutMs = Math.min(MIN_OUTAGE_MS + this.#blockedSinceSuccessMs(), MAX_PROBE_TIMEOUT_MS)
+    const timeoutMs = Math.min(
+      MIN_OUTAGE_MS + TURNS_PER_PROBE * this.#blockedSinceSuccessMs(),
+      MAX_PROBE_TIMEOUT_MS,
+    )
+    this.#probesSinceSuccess += 1
     try {
       await withDeadline(runtime, timeoutMs, (deadline) => store.check(deadline))
       this.#recordSuccess()
@@ -137,6 +159,8 @@ export class OutageMonitor {
     const { blockedMs, runtime, log } = this.#deps
     const outage = this.#current()
     this.#lastSuccess = { atMs: runtime.wallNowMs(), blockedMs: blockedMs() }
+    this.#probesSinceSuccess = 0
+    this.#knownBlockedMs = 0
     // After this server's clock has been set back, an outage in the future would pause its matches.
     this.#ended = this.#ended.filter(({ endMs }) => endMs <= runtime.wallNowMs() + GRACE_MS)
     if (!outage) return
@@ -157,8 +181,10 @@ export class OutageMonitor {
     const startMs = this.#lastSuccess.atMs
     const endMs = this.#deps.runtime.wallNowMs()
     // Every reading of a match clock comes here, and measuring the blocked time takes a system call.
-    if (endMs - startMs < MIN_OUTAGE_MS) return undefined
-    return endMs - startMs - this.#blockedSinceSuccessMs() >= MIN_OUTAGE_MS ? { startMs, endMs } : undefined
+    if (endMs - startMs - this.#knownBlockedMs < MIN_OUTAGE_MS) return undefined
+
+    this.#knownBlockedMs = this.#blockedSinceSuccessMs()
+    return endMs - startMs - this.#knownBlockedMs >= MIN_OUTAGE_MS ? { startMs, endMs } : undefined
   }
 
   #blockedSinceSuccessMs(): number {

@@ -1,6 +1,6 @@
 import type { Request, RequestHandler, Response } from 'express'
 import type { Logger } from '../../../base/logger-port.ts'
-import type { Priority, Runtime } from '../../../base/runtime-port.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
 import type { RequestLocals } from '../locals.ts'
 import { RequestRejectedError } from '../problems.ts'
 
@@ -73,21 +73,34 @@ export class LoadShedder {
     next()
   }
 
-  /**
-   * Resolves when the request may run, and rejects if it is shed. A high priority skips the backlog. A request with a low
-   * priority starts only when no other is waiting, and is shed first.
-   */
-  async admit(
-    locals: RequestLocals,
-    isDisconnected: () => boolean,
-    priority: Priority = 'normal',
-  ): Promise<void> {
-    if (priority === 'low') return this.#waitUntilIdle(locals)
-
-    const queue = priority === 'high' ? this.#highPriorityQueue : this.#queue
+  /** Resolves when the request may run, and rejects if it is shed or its sender has disconnected. */
+  async admit(locals: RequestLocals, isDisconnected: () => boolean): Promise<void> {
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
-    await (locals.isForwarded ? this.#detectDisconnects() : this.#waitInQueue(queue, locals))
+    await (locals.isForwarded ? this.#detectDisconnects() : this.#waitInQueue(locals))
     if (isDisconnected()) this.#rejectRequest(locals, false)
+  }
+
+  /**
+   * Resolves when a move may run, however long that takes. Such a move skips the backlog of other requests.
+   *
+   * It is rejected if its queue is full, or if its sender had left before it was read. That happens after a freeze, when
+   * the player has long since sent the move to another server.
+   */
+  async admitMove(locals: RequestLocals, isDisconnected: () => boolean): Promise<void> {
+    if (this.#highPriorityQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
+
+    const admitted = this.#wait((resume) => this.#highPriorityQueue.push(resume))
+    await this.#nextTurn()
+    if (isDisconnected()) this.#rejectRequest(locals, false)
+    await admitted
+  }
+
+  /**
+   * Resolves when a match's timer may fire. After a long turn of the event loop, hundreds of timers can be due, and firing
+   * them all at once would make the next turn even longer. Each match has only one, which bounds the queue.
+   */
+  admitTimer(): Promise<void> {
+    return this.#wait((resume) => this.#highPriorityQueue.push(resume))
   }
 
   /** Resolves when a new socket may load its player. There is no timeout, because a rejected player would reconnect at once. */
@@ -102,11 +115,12 @@ export class LoadShedder {
   }
 
   readonly lowPriorityMiddleware: RequestHandler = async (_req, res, next) => {
-    await this.#waitUntilIdle(res.locals)
+    await this.admitWhenIdle(res.locals)
     next()
   }
 
-  async #waitUntilIdle(locals: RequestLocals): Promise<void> {
+  /** Resolves when no other request is waiting. Such a request is shed sooner than others. */
+  async admitWhenIdle(locals: RequestLocals): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#deps
     if (this.#lowPriorityQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
 
@@ -131,11 +145,11 @@ export class LoadShedder {
     this.#newConnections += 1
   }
 
-  async #waitInQueue(queue: (() => void)[], locals: RequestLocals): Promise<void> {
+  async #waitInQueue(locals: RequestLocals): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#deps
-    if (queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
+    if (this.#queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
     const queuedAtMs = runtime.monotonicNowMs()
-    await this.#wait((resume) => queue.push(resume))
+    await this.#wait((resume) => this.#queue.push(resume))
     const waitedMs = runtime.monotonicNowMs() - queuedAtMs
     if (waitedMs > requestTimeoutMs * MAX_WAIT_RATIO) this.#rejectRequest(locals)
     locals.timeoutMs = requestTimeoutMs - waitedMs

@@ -40,8 +40,8 @@ const BUGS: readonly PlantedBug[] = [
       // The sockets already have this service, so a copy of it would affect only HTTP.
       app(deps) {
         const move = deps.matches.move.bind(deps.matches)
-        deps.matches.move = async (matchId, request, context, admit) => {
-          await admit?.()
+        deps.matches.move = async (matchId, request, context, options) => {
+          await options?.admit?.()
           return move(matchId, request, context)
         }
         return deps

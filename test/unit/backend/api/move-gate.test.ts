@@ -1,6 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { MoveGate } from '#src/backend/api/handlers/move-gate.ts'
-import type { Priority } from '#src/base/runtime-port.ts'
+import { MoveGate, type MovePriority } from '#src/backend/api/handlers/move-gate.ts'
 import type { Caller } from '#src/platform/http/callers.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 
@@ -12,7 +11,7 @@ function gateWithBacklog() {
   const gate = new MoveGate(runtime)
   const startMs = runtime.monotonicNowMs()
   const elapsedMs = () => runtime.monotonicNowMs() - startMs
-  const admit = (priority: Priority) => runtime.sleep(priority === 'high' ? 10 : BACKLOG_MS)
+  const admit = (priority: MovePriority) => runtime.sleep(priority === 'high' ? 10 : BACKLOG_MS)
 
   function move(userId: string) {
     const caller = { kind: 'player', userId } as Caller
@@ -59,7 +58,7 @@ it("a player's further moves and rejections wait for the backlog before their ti
 it('a move beyond the rate is reported as such even if its rejection is shed', async () => {
   const gate = new MoveGate(manualRuntime().runtime)
   const caller = { kind: 'player', userId: 'mallory' } as Caller
-  const admit = async (priority: Priority) => {
+  const admit = async (priority: MovePriority) => {
     if (priority === 'low') throw new Error('overloaded')
   }
   const move = () => gate.run(caller, admit, async () => {})

@@ -1,5 +1,5 @@
-// Tests what a feed does while its score waits for the store.
-import { expect, it, jest } from '@jest/globals'
+// Tests when a server sends `busy`: while a score waits for the store, and while the server is saturated.
+import { describe, expect, it, jest } from '@jest/globals'
 import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import { createFeeds } from '#support/backend/feeds-fixture.ts'
 
@@ -58,4 +58,64 @@ it('[LIVE-20] the retries of a score slow down to one every 2 to 4 s, at random 
   expect(Math.min(...delays.slice(2))).toBeGreaterThanOrEqual(2_000)
   expect(Math.max(...delays)).toBeLessThanOrEqual(4_000)
   expect(new Set(delays.map(Math.round)).size).toBeGreaterThan(10)
+})
+
+describe('a saturated server', () => {
+  const BUSY_LASTS_MS = 4_000
+  const PING = { type: 'ping' }
+
+  async function createSaturatedServer(sockets: number) {
+    const saturation = { isLoopSaturated: false }
+    const storeLimit = { isOverloaded: false }
+    const outageMonitor = { canUseStore: true, hasLostStore: false }
+    const server = await createFeeds({ saturation, storeLimit, outageMonitor })
+
+    // An operator can open any number of sockets for one session.
+    const connect = () => server.connect({ caller: { kind: 'operator', name: 'olga', readOnly: false } })
+    const [client, other] = [await connect(), await connect()]
+    for (let count = 2; count < sockets; count++) await connect()
+    await server.advance(100)
+    return { ...server, saturation, storeLimit, outageMonitor, client, other }
+  }
+
+  it('[LOAD-23] stops all pings with the first one that it gets, and keeps them stopped', async () => {
+    const { saturation, client, other, advance } = await createSaturatedServer(50)
+    saturation.isLoopSaturated = true
+    other.say(PING)
+    expect([other.take('pong').length, client.take('busy').length]).toEqual([1, 1])
+
+    for (let period = 0; period < 3; period++) {
+      await advance(BUSY_LASTS_MS - 500)
+      expect([1, 2]).toContain(client.take('busy').length)
+    }
+
+    saturation.isLoopSaturated = false
+    await advance(BUSY_LASTS_MS)
+    expect(client.take('busy')).toEqual([])
+  })
+
+  it('[LOAD-23] lets a few sockets keep pinging', async () => {
+    const { saturation, client, advance } = await createSaturatedServer(2)
+    saturation.isLoopSaturated = true
+    await advance(BUSY_LASTS_MS)
+    expect(client.take('busy')).toEqual([])
+  })
+
+  it('[LOAD-23] does not hold its players once it has lost the store', async () => {
+    const { saturation, outageMonitor, client, advance } = await createSaturatedServer(50)
+    saturation.isLoopSaturated = outageMonitor.hasLostStore = true
+    await advance(BUSY_LASTS_MS)
+    expect(client.take('busy')).toEqual([])
+  })
+
+  it('[LOAD-23] is also busy while the store is overloaded, unless the store hangs', async () => {
+    const { storeLimit, outageMonitor, client, advance } = await createSaturatedServer(2)
+    storeLimit.isOverloaded = true
+    await advance(1_000)
+    expect(client.take('busy')).toHaveLength(1)
+
+    outageMonitor.canUseStore = false
+    await advance(BUSY_LASTS_MS)
+    expect(client.take('busy')).toEqual([])
+  })
 })

@@ -63,7 +63,7 @@ it('[LIVE-4] a full server relocates all of its sessions, but not in one burst',
   let isEuUnavailable = false
   const sessions = new FollowedSessions({
     generation: 0,
-    peers: { isSurging: false, isRecovering: false },
+    peers: { isSurging: false },
     storeLimit: { isOverloaded: false },
     store: {
       keepAlive: async (id) => ({ session: sessionOf(id) }),

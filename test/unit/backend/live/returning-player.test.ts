@@ -5,16 +5,10 @@ import { createFeeds } from '#support/backend/feeds-fixture.ts'
 
 const TTL_MS = 300_000
 
-async function createServer({ isOverloaded = true, ttlMs = 0, hasOpenTicket = false } = {}) {
+async function createServer({ isOverloaded = true, ttlMs = 0 } = {}) {
   const storeLimit = { isOverloaded }
-  const peers = { isSurging: false, isRecovering: true }
-  const outageMonitor = { canUseStore: true }
-  const tickets = {
-    addFeed: () => () => {},
-    hasOpenTicket: () => hasOpenTicket,
-    readHasOpenTicket: async () => hasOpenTicket,
-  }
-  const deps = { storeLimit, peers, outageMonitor, tickets, isSilent: async () => true }
+  const peers = { isSurging: false }
+  const deps = { storeLimit, peers, isSilent: async () => true }
   const server = await createFeeds(deps, { ...DEFAULT_SESSION_SETTINGS, ttlMs })
   const keepAlive = jest.spyOn(server.store, 'keepAlive')
   const relocate = jest.spyOn(server.store, 'relocate')
@@ -23,7 +17,6 @@ async function createServer({ isOverloaded = true, ttlMs = 0, hasOpenTicket = fa
     ...server,
     storeLimit,
     peers,
-    outageMonitor,
     keepAlive,
     resume: () => server.connect({ unreachable: 'eu', playing: 'true' }),
     /** Returns the priorities of the polls and relocations so far. */
@@ -113,40 +106,4 @@ it.each([
   await connect()
   await advance(3_000)
   expect(calls()).toEqual([undefined, priority])
-})
-
-describe('an overloaded server', () => {
-  it.each([true, false])(
-    '[LOAD-23] sends busy to a connected player only with an open ticket (%s)',
-    async (hasOpenTicket) => {
-      const { connect, advance } = await createServer({ hasOpenTicket })
-      const client = await connect()
-      await advance(3_000)
-      expect(client.take('busy')).toHaveLength(hasOpenTicket ? 3 : 0)
-    },
-  )
-
-  it('[LOAD-23] lets its players take their moves elsewhere if their clocks would keep running', async () => {
-    const { resume, peers, advance } = await createServer({ hasOpenTicket: true })
-    peers.isRecovering = false
-    const client = await resume()
-    await advance(3_000)
-    expect(client.take('busy')).toHaveLength(0)
-  })
-
-  it('[LOAD-23] sends busy to a returning player, unless it has lost the store', async () => {
-    const { resume, storeLimit, outageMonitor, advance } = await createServer({ isOverloaded: false })
-    const client = await resume()
-    await advance(3_000)
-    expect(client.take('busy')).toHaveLength(0)
-
-    storeLimit.isOverloaded = true
-    await advance(3_000)
-    expect(client.take('busy')).toHaveLength(3)
-
-    // If the store hangs for this server, another server may be faster.
-    outageMonitor.canUseStore = false
-    await advance(3_000)
-    expect(client.take('busy')).toHaveLength(0)
-  })
 })

@@ -1,5 +1,8 @@
 import { describe, expect, it, jest } from '@jest/globals'
+import { MAX_MOVE_WAIT_MS } from '#src/backend/matches/writes/limits.ts'
+import type { Caller } from '#src/platform/http/callers.ts'
 import type { RequestLocals } from '#src/platform/http/locals.ts'
+import { REQUESTS_PER_TURN } from '#src/platform/http/middleware/load-shedding.ts'
 import { serveInMemory } from '#support/simulation/world/sim-http.ts'
 import { bearer } from '#support/backend/api-fixture.ts'
 import {
@@ -190,14 +193,14 @@ describe('a move on the socket', () => {
     expect(await readEvents()).toEqual(['start'])
   })
 
-  it('[LIVE-706] has a high priority in the store, like a request', async () => {
+  it('[LIVE-706] has the priority of a move in the store, like a request', async () => {
     const { connect, post, store } = await startMatch()
     const alice = await connect('alice', ALICE)
     const write = jest.spyOn(store, 'compareAndSet')
 
     await alice.move()
     await post(BOB).expect(200)
-    expect(write.mock.calls.map((args) => args[4].priority)).toEqual(['high', 'high'])
+    expect(write.mock.calls.map((args) => args[4].priority)).toEqual(['move', 'move'])
   })
 
   it('[LIVE-706] fails when its deadline expires', async () => {
@@ -206,7 +209,8 @@ describe('a move on the socket', () => {
     store.compareAndSet = () => new Promise(() => {})
 
     await alice.move()
-    await advance(5_000)
+    const keepAlive = () => alice.listener?.pong()
+    for (let ms = 0; ms < MAX_MOVE_WAIT_MS; ms += 10_000) await advance(10_000).then(keepAlive)
     expect(alice.rawMessages.at(-1)).toMatchObject({ type: 'move_failed', problem: { status: 503 } })
   })
 
@@ -219,5 +223,159 @@ describe('a move on the socket', () => {
     const lines = (await send(OPERATOR, 'GET /metrics')).text.split('\n')
     const counts = lines.filter((line) => line.includes('_count{') && line.includes(ROUTE))
     expect(counts).toEqual([expect.stringMatching(/"200".* 1$/), expect.stringMatching(/"422".* 1$/)])
+  })
+})
+
+describe('a move on an overloaded server', () => {
+  const LONG_WAIT_MS = 12_000
+  const APPLIED = { type: 'move_applied', update_id: 'one' }
+
+  /** Each connection waits until it is recorded in the match, because that write would take a waiting move along. */
+  async function startQuietMatch() {
+    const server = await startMatch()
+    async function connect(userId: string, token: string) {
+      const client = await server.connect(userId, token)
+      await server.advance(1_500)
+      client.rawMessages.length = 0
+      return client
+    }
+    return { ...server, connect }
+  }
+
+  /** The load shedder starts 16 moves per turn of the event loop, and these take turns until the wait is over. */
+  function fillShedder({ appDeps, runtime }: Awaited<ReturnType<typeof startQuietMatch>>): void {
+    const turnMs = 1_000
+    const sleep = runtime.sleep.bind(runtime)
+    jest.spyOn(runtime, 'sleep').mockImplementation((ms, signal) => sleep(ms || turnMs, signal))
+    for (let count = 0; count < (REQUESTS_PER_TURN * LONG_WAIT_MS) / turnMs; count++)
+      void appDeps.loadShedder.admitTimer()
+  }
+
+  it('[LOAD-1740] waits for as long as it takes, and is applied', async () => {
+    const server = await startQuietMatch()
+    const alice = await server.connect('alice', ALICE)
+    fillShedder(server)
+
+    await alice.move()
+    await server.advance(LONG_WAIT_MS - 1_000)
+    expect(alice.rawMessages).toEqual([])
+    await server.advance(3_000)
+    expect(alice.rawMessages.at(-1)).toEqual(APPLIED)
+  })
+
+  it('[LOAD-1740] is applied even if its sender disconnects meanwhile', async () => {
+    const server = await startQuietMatch()
+    const [alice, bob] = [await server.connect('alice', ALICE), await server.connect('bob', BOB)]
+    fillShedder(server)
+
+    await alice.move()
+    await server.advance(2_000)
+    alice.isOpen = false
+    await server.advance(LONG_WAIT_MS)
+    expect(bob.rawMessages.at(-1)).toMatchObject({ state: { events: ['start', 'move alice'] } })
+  })
+
+  it('[LOAD-1740] is not applied to a later state once its sender has disconnected', async () => {
+    const { connect, post, store, runtime, advance, readEvents } = await startQuietMatch()
+    const alice = await connect('alice', ALICE)
+    const compareAndSet = store.compareAndSet.bind(store)
+    jest
+      .spyOn(store, 'compareAndSet')
+      .mockImplementationOnce((...args) => runtime.sleep(LONG_WAIT_MS).then(() => compareAndSet(...args)))
+
+    await alice.move()
+    await advance(3_000)
+    alice.isOpen = false
+    await post(BOB).expect(200)
+    await advance(LONG_WAIT_MS)
+    expect(await readEvents()).toEqual(['start', 'move bob'])
+  })
+
+  it('[LOAD-1740] is not delayed for long by 100 guests who flood a slow store with moves', async () => {
+    const { connect, appDeps, store, runtime, advance } = await startQuietMatch()
+    const alice = await connect('alice', ALICE)
+    // The store serves 200 reads per second.
+    let freeAtMs = 0
+    const read = store.read.bind(store)
+    store.read = async (...args) => {
+      freeAtMs = Math.max(freeAtMs, runtime.monotonicNowMs()) + 5
+      await runtime.sleep(freeAtMs - runtime.monotonicNowMs())
+      return read(...args)
+    }
+    const moveAsGuest = (userId: string) => {
+      const move = { type: 'move', match_id: runtime.newId(), update_id: 'one', state_version: 1, move: 1 }
+      const caller = { kind: 'player', userId } as Caller
+      return appDeps.moves.handleMessage({
+        text: JSON.stringify(move),
+        caller,
+        userId,
+        address: '',
+        isClosed: () => false,
+      })
+    }
+
+    for (let step = 0; step < 30; step++) {
+      for (let guest = 0; guest < 100; guest++) void moveAsGuest(`guest ${guest}`)
+      await advance(200)
+    }
+    await alice.move()
+    await advance(2_000)
+    expect(alice.rawMessages).toContainEqual(APPLIED)
+  })
+
+  it.each([
+    ['in time is applied before the timer', 1_000, ['move alice']],
+    ['late cannot overtake the timer', 3_000, ['timer', 'move alice']],
+  ])('[LOAD-1744] that arrives %s', async (_title, delayMs, events) => {
+    const server = await startQuietMatch()
+    const [alice, bob] = [await server.connect('alice', ALICE), await server.connect('bob', BOB)]
+    await bob.move({ move: { outcome: { timerAtMs: server.nowMs() + 2_000 } } })
+    fillShedder(server)
+
+    await server.advance(delayMs)
+    await alice.move({ move: { outcome: { timerAtMs: null } } })
+    await server.advance(LONG_WAIT_MS + 2_000)
+    expect(bob.rawMessages.at(-1)).toMatchObject({ state: { events: ['start', 'move bob', ...events] } })
+  })
+
+  it('[LOAD-1741] causes no poll of its match while it waits', async () => {
+    const server = await startQuietMatch()
+    const alice = await server.connect('alice', ALICE)
+    fillShedder(server)
+    const read = jest.spyOn(server.store, 'read')
+
+    await alice.move()
+    await server.advance(LONG_WAIT_MS - 1_000)
+    expect(read.mock.calls.filter(([table]) => table === 'matches')).toEqual([])
+  })
+
+  it('[LOAD-1741] shares its work with a copy, and both get the response', async () => {
+    const { connect, store, runtime, advance } = await startQuietMatch()
+    const [alice, otherTab] = [await connect('alice', ALICE), await connect('alice', ALICE)]
+    const compareAndSet = store.compareAndSet.bind(store)
+    const read = jest.spyOn(store, 'read')
+    const write = jest
+      .spyOn(store, 'compareAndSet')
+      .mockImplementation((...args) => runtime.sleep(2_500).then(() => compareAndSet(...args)))
+
+    await alice.move()
+    await otherTab.move()
+    await advance(2_600)
+    expect([alice.rawMessages.at(-1), otherTab.rawMessages.at(-1)]).toEqual([APPLIED, APPLIED])
+    const calls = [...write.mock.calls, ...read.mock.calls].filter(([table]) => table === 'matches')
+    expect(calls).toHaveLength(1)
+  })
+
+  it('[LOAD-1743] fails after 3 seconds if the server has lost the store', async () => {
+    const { connect, store, advance } = await startQuietMatch()
+    const alice = await connect('alice', ALICE)
+    store.compareAndSet = store.check = () => new Promise<never>(() => {})
+    const responses = () => alice.rawMessages.filter(({ type }) => type === 'move_failed')
+
+    await alice.move()
+    await advance(2_900)
+    expect(responses()).toEqual([])
+    await advance(100)
+    expect(responses()).toMatchObject([{ problem: { code: 'outcome_unknown' }, retry_after: 1 }])
   })
 })

@@ -13,7 +13,7 @@ async function beforeDeadline(remainingMs: number) {
 
   function move(userId: string, admit?: () => Promise<void>) {
     const { matches } = (userId === 'ann' ? main : regional).appDeps
-    return matches.move(match.matchId, { userId, moveJson: '1', stateVersion: 0 }, context(), admit)
+    return matches.move(match.matchId, { userId, moveJson: '1', stateVersion: 0 }, context(), { admit })
   }
 
   return {

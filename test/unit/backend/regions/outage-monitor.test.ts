@@ -11,11 +11,12 @@ const hang = (deadline: Deadline) => within(deadline, 'the probe', new Promise<v
 
 async function startMonitor(stoppedMs?: number) {
   const { runtime, advance, setClock } = manualRuntime()
-  const loop = { blockedMs: 0 }
+  const loop = { blockedMs: 0, isLoopSaturated: false }
   const store = { check: async (_deadline: Deadline) => {} }
   const monitor = new OutageMonitor({
     store,
     blockedMs: () => loop.blockedMs,
+    saturation: loop,
     runtime,
     log: silentLogger,
   })
@@ -26,6 +27,29 @@ async function startMonitor(stoppedMs?: number) {
 }
 
 describe('the outage monitor', () => {
+  it.each([
+    [3_000, false],
+    [7_000, true],
+  ])('[LOAD-1743] reports a lost store within %i ms (saturated: %s)', async (ms, isLoopSaturated) => {
+    const { monitor, store, loop, advance } = await startMonitor()
+    loop.isLoopSaturated = isLoopSaturated
+    store.check = hang
+    await advance(2_000)
+    expect(monitor.hasLostStore).toBe(false)
+
+    // A flood hides the outage itself.
+    if (isLoopSaturated) loop.blockedMs += ms
+    await advance(ms - 2_000)
+    expect(monitor.hasLostStore).toBe(true)
+  })
+
+  it('[LOAD-1743] does not report a lost store after one long stall of a saturated server', async () => {
+    const { monitor, loop, freeze } = await startMonitor()
+    loop.isLoopSaturated = true
+    freeze(10_000)
+    expect(monitor.hasLostStore).toBe(false)
+  })
+
   it('[MATCH-207] counts a freeze, unless the server spent it working', async () => {
     const { monitor, loop, freeze } = await startMonitor()
     freeze(10_000)

@@ -66,7 +66,7 @@ describe('the queue', () => {
     await finishOne()
     expect(await results).toEqual([expect.any(OverloadedError), expect.any(OverloadedError)])
     expect(started).toEqual([])
-    expect(Object.fromEntries(limit.count('shed'))).toEqual({ high: 0, normal: 0, low: 2 })
+    expect(Object.fromEntries(limit.count('shed'))).toEqual({ move: 0, high: 0, normal: 0, low: 2 })
     expect([limit.isOverloaded, limit.isSheddingHighPriority, warnings.length]).toEqual([true, false, 1])
     await advance(5_000)
     expect(limit.isOverloaded).toBe(false)
@@ -90,12 +90,29 @@ describe('the queue', () => {
     expect([started, limit.isOverloaded]).toEqual([['waiting'], false])
   })
 
+  it('[LOAD-1740] lets moves wait in order, without starving a returning player', async () => {
+    const { limit, call, runtime, advance, started, finishOne } = fullLimit()
+    for (let index = 0; index < 20; index++) void call(`move ${index}`, 'move', runtime.deadline(60_000))
+    await advance(10_000)
+    void call('reconnect', 'high')
+
+    while (started.length < 10) await finishOne()
+    expect([started.slice(0, 2), started.includes('reconnect')]).toEqual([['move 0', 'move 1'], true])
+    // After a failure, such a wait starts a surge.
+    expect(limit.isSheddingHighPriority).toBe(true)
+  })
+
   it('[LOAD-3] is bounded for each priority separately', async () => {
     const { limit, call } = fullLimit()
     for (let index = 0; index < MAX_QUEUED_CALLS; index++) void call('poll', 'low')
     expect(await call('poll', 'low')).toBeInstanceOf(OverloadedError)
     void call('keep-alive', 'high')
-    expect(Object.fromEntries(limit.count('queued'))).toEqual({ high: 1, normal: 0, low: MAX_QUEUED_CALLS })
+    expect(Object.fromEntries(limit.count('queued'))).toEqual({
+      move: 0,
+      high: 1,
+      normal: 0,
+      low: MAX_QUEUED_CALLS,
+    })
   })
 })
 

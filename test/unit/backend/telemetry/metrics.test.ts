@@ -42,6 +42,7 @@ describe('metrics', () => {
     metrics.observe({
       activeSessions: () => active,
       storeLimit: new StoreLimit(manualRuntime().runtime, silentLogger),
+      saturation: { ratio: 0.85 },
       liveFeeds: () => 3,
       feedsByClient: () => new Map(),
       discovery: { canRenewLease: true, leases: [], runId: '' },
@@ -55,6 +56,7 @@ describe('metrics', () => {
     const { text } = await metrics.text()
     expect(text).toContain('gamemesh_active_sessions{server_region="main"} 5')
     expect(text).toContain('gamemesh_breakers_open{to_region="us",server_region="main"} 1')
+    expect(text).toContain('gamemesh_saturation_ratio{server_region="main"} 0.85')
     expect(text).toContain('gamemesh_live_feeds{server_region="main"} 3')
     expect(text).toContain('gamemesh_region_available{to_region="us",server_region="main"} 0')
     expect(text).toContain('gamemesh_regions_alive{server_region="main"} 2')

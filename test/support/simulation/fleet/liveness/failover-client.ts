@@ -8,6 +8,7 @@ import type { FleetWorld } from '../fleet-world.ts'
 import { MatchSocket, type MatchSocketEvents } from '../matches/match-socket.ts'
 
 const ATTEMPT_TIMEOUT_MS = 5_000
+const MOVE_SILENCE_MS = 30_000
 const HEDGE_AFTER_MS = 3_000
 const PING_INTERVAL_MS = 1_500
 /** After a failed request, the socket's server loses its priority for this long. */
@@ -23,7 +24,7 @@ export interface ClientRequest<View> {
   readonly path: string
   readonly body?: object
   readonly headers?: Readonly<Record<string, string>>
-  /** Replaces the first attempt, if that goes to the socket's server. */
+  /** Replaces the attempts that go to the socket's server, until one of them times out. */
   readonly onSocket?: (socket: MatchSocket<View>) => Promise<IncomingResponse | undefined>
 }
 
@@ -48,15 +49,24 @@ export class FailoverClient<View> {
     this.random = this.runtime.random('behavior')
   }
 
-  /** Retries until a server accepts or rejects the request. A stalled attempt stays in flight beside the next one. */
+  /** Retries until a server accepts or rejects the request. A stalled HTTP attempt stays in flight beside the next one. */
   async send({ onSocket, ...request }: ClientRequest<View>): Promise<IncomingResponse> {
     const final = Promise.withResolvers<IncomingResponse>()
+    let usesSocket = true
 
     for (let round = 0; ; round++) {
-      for (const [index, origin] of this.#ranked().entries()) {
-        const isFirst = round === 0 && index === 0
-        const attempt = this.sendOnce(origin, { ...request, ...(isFirst && onSocket && { onSocket }) }).then(
-          (response) => (response && response.status < 429 ? final.resolve(response) : undefined),
+      for (const origin of this.#ranked()) {
+        const { socket } = this
+        if (onSocket && usesSocket && socket?.isOpen && socket.origin === origin) {
+          const response = await Promise.race([final.promise, onSocket(socket), this.#waitForSilence()])
+          if (response && response.status < 429) return response
+          usesSocket = response !== undefined || !socket.isOpen
+          this.#failedAtMs.set(origin, this.runtime.monotonicNowMs())
+          continue
+        }
+
+        const attempt = this.sendOnce(origin, request).then((response) =>
+          response && response.status < 429 ? final.resolve(response) : undefined,
         )
         const response = await Promise.race([final.promise, attempt, this.runtime.sleep(HEDGE_AFTER_MS)])
         if (response) return response
@@ -136,6 +146,11 @@ export class FailoverClient<View> {
     cancelTimer?.()
     this.socket = undefined
     return code
+  }
+
+  /** A client with one server sends no pings, so this timeout must also stand in for their detection of a broken socket. */
+  async #waitForSilence(): Promise<undefined> {
+    await this.runtime.sleep(this.#origins.length === 1 ? ATTEMPT_TIMEOUT_MS : MOVE_SILENCE_MS)
   }
 
   #ranked(): string[] {

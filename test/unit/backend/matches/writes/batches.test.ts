@@ -3,6 +3,7 @@ import { describe, expect, it, jest } from '@jest/globals'
 import type { Rules } from '#src/backend/index.ts'
 import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
+import { type Deadline, within } from '#src/base/runtime-port.ts'
 import { collectGarbage } from '#support/collect-garbage.ts'
 import { directRules } from '#support/direct-rules.ts'
 import * as secretRules from '#support/secret-rules.ts'
@@ -54,6 +55,33 @@ describe('a batch', () => {
     expect(await codes).toEqual(userIds.map((userId) => (userId === 'bob' ? 'illegal_move' : 'ok')))
     expect(await events()).toEqual(userIds.filter((id) => id !== 'bob').map((id) => `move ${id}`))
     expect(store.writes).toBe(2)
+  })
+
+  it('[LOAD-1744] fires a missed timer at the current time if the late move has waited for long', async () => {
+    const { match, regional, runtime, reduce, advance } = await startMatch()
+    const context = { deadline: runtime.deadline(60_000) }
+    const move = { userId: 'bob', moveJson: '1', stateVersion: 0 }
+    await advance(5_100)
+    const arrivedAtMs = runtime.wallNowMs()
+    void regional.appDeps.matches.move(match.matchId, move, context, { admit: () => runtime.sleep(1_500) })
+    await advance(2_000)
+
+    const timer = reduce.mock.calls.find(([, event]) => event.type === 'timer')
+    expect(timer?.[2].nowMs).toBeGreaterThanOrEqual(arrivedAtMs + 1_500)
+  })
+
+  it('[LOAD-1740] does not delay a shutdown while its timer waits for the store', async () => {
+    const { regional, connect, faults, advance } = await startMatch()
+    connect('ann')
+    await advance(4_000)
+    const hang = (deadline: Deadline) => within(deadline, 'the statement', new Promise<never>(() => {}))
+    faults.store.compareAndSet = (...args) => hang(args[4])
+    await advance(2_000)
+
+    const onStopped = jest.fn()
+    void regional.matches.stop().then(onStopped)
+    await advance(5_000)
+    expect(onStopped).toHaveBeenCalled()
   })
 
   it('releases a request after its response, although the match stays open', async () => {

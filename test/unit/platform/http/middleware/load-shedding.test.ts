@@ -23,7 +23,7 @@ function createServer(turnMs = 1) {
     routes.get('/health', (_req, res) => void res.json({}))
     routes.get('/low', shedder.lowPriorityMiddleware, (_req, res) => void res.json(started.length))
     routes.get('/high', (_req, res) =>
-      shedder.admit(res.locals, () => false, 'high').then(() => res.json(started.length)),
+      shedder.admitMove(res.locals, () => false).then(() => res.json(started.length)),
     )
     routes.use((req, res, next) => {
       res.locals.isForwarded = req.path === '/forwarded'

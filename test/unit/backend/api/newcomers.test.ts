@@ -1,0 +1,70 @@
+// Tests whom a server rejects while its running matches are waiting.
+import { expect, it, jest } from '@jest/globals'
+import { ALICE, MALLORY, matchServer, OPERATOR } from '#support/backend/match-fixture.ts'
+
+const LATE_MOVES = 16
+const WAIT_MS = 2_000
+
+/** Alice is in a match, and other matches' moves have been waiting for a second. */
+async function serverWithLateMoves({ isSaturated = true, count = LATE_MOVES } = {}) {
+  const server = matchServer('protected', {}, isSaturated ? { idleMs: () => 0 } : {})
+  const path = await server.startMatch('secrets')
+  const { store, runtime, advance, send } = server
+
+  const matchIds = Array.from({ length: count }, () => runtime.newId())
+  const allArrived = Promise.withResolvers<void>()
+  let arrivals = 0
+  const read = store.read.bind(store)
+  jest.spyOn(store, 'read').mockImplementation(async (table, key, level, deadline) => {
+    if (level === 'local' && matchIds.includes(key)) {
+      if (++arrivals === count) allArrived.resolve()
+      await runtime.sleep(WAIT_MS)
+    }
+    return read(table, key, level, deadline)
+  })
+
+  const move = { user_id: 'carol', update_id: 'one', state_version: 1, move: 1 }
+  const moves = Promise.all(matchIds.map((id) => send(OPERATOR, `POST /game/matches/${id}/moves`, move)))
+  await allArrived.promise
+  await advance(1_000)
+  return { ...server, path, catchUp: () => advance(WAIT_MS).then(() => moves) }
+}
+
+const START = ['POST /game/start', { user_id: 'mallory' }] as const
+
+it.each([
+  START,
+  ['PUT /game/players/mallory/ticket', { queue: 'duel' }],
+  ['GET /game/players/mallory/matches', undefined],
+  ['GET /game/players', undefined],
+])('[LOAD-1742] %s is rejected with Retry-After until the moves have caught up', async (line, body) => {
+  const { send, catchUp } = await serverWithLateMoves()
+  const rejected = await send(MALLORY, line, body).expect(503).expect('retry-after', '5')
+  expect(rejected.body.code).toBe('overloaded')
+
+  await catchUp()
+  expect((await send(MALLORY, line, body)).ok).toBe(true)
+})
+
+it('[LOAD-1742] a spectator is rejected too', async () => {
+  const { send, path, catchUp } = await serverWithLateMoves()
+  await send(MALLORY, `GET ${path}/public`).expect(503).expect('retry-after', '5')
+  await catchUp()
+})
+
+it('[LOAD-1742] a player in a match can start a new session, read the ticket and move', async () => {
+  const { send, path, catchUp } = await serverWithLateMoves()
+  await send(ALICE, 'POST /game/start', { user_id: 'alice' }).expect(201)
+  await send(ALICE, 'GET /game/players/alice/ticket').expect(200)
+  await send(ALICE, `POST ${path}/moves`, { update_id: 'one', state_version: 1, move: 1 }).expect(200)
+  await catchUp()
+})
+
+it.each([
+  ['the server is not saturated', { isSaturated: false }],
+  ['only a few moves are late', { count: LATE_MOVES - 1 }],
+])('[LOAD-1742] a newcomer gets in if %s', async (_title, options) => {
+  const { send, catchUp } = await serverWithLateMoves(options)
+  await send(MALLORY, ...START).expect(201)
+  await catchUp()
+})
