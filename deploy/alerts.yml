@@ -222,13 +222,14 @@ groups:
         annotations:
           summary: 'Turn notifications of the queue {{ $labels.queue }} have been undelivered for over 5 minutes'
 
-      - alert: GamemeshEventLoopLate
-        expr: nodejs_eventloop_lag_p99_seconds{server_region!=""} > 0.2
-        for: 5m
+      # A restart or a failover needs the remaining capacity, so the alert fires before players notice anything.
+      - alert: GamemeshServerSaturated
+        expr: avg_over_time(gamemesh_saturation_ratio[2m]) > 0.8
+        for: 3m
         labels:
           severity: warning
         annotations:
-          summary: 'The event loop of {{ $labels.instance }} ({{ $labels.server_region }}) is delayed by {{ $value | humanizeDuration }}'
+          summary: '{{ $labels.instance }} ({{ $labels.server_region }}) uses {{ $value | humanizePercentage }} of its event loop or store capacity'
 
       # A server that fails before it listens exports no metrics, so this uses the labels of the scrape target: a job
       # name that starts with "gamemesh", or the `app` label of the Kubernetes pods.

@@ -35,6 +35,23 @@ tests:
     promql_expr_test:
       - { expr: *firing, eval_time: 10m, exp_samples: [] }
 
+  - name: one server is near saturation, and another has a short spike
+    input_series:
+      - *main
+      - { series: 'gamemesh_saturation_ratio{server_region="eu",instance="eu:8081"}', values: 0.85x20 }
+      - {
+          series: 'gamemesh_saturation_ratio{server_region="us",instance="us:8082"}',
+          values: 0.3 0.3 1 1 0.3x20,
+        }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {
+              labels: '{alertname="GamemeshServerSaturated",server_region="eu",instance="eu:8081"}',
+              value: 1,
+            }
+
   - name: servers fail before they listen
     input_series:
       - *main
