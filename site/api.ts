@@ -23,7 +23,7 @@ const PAGES: readonly Page[] = [
     file: 'client-api.md',
     title: 'Client API',
     intro:
-      'Everything that `@gamemesh/client` exports. For an introduction, see [JavaScript and React](../clients/javascript.md). ' +
+      'Everything that `@gamemesh/client` exports. For an introduction, see [JavaScript](../clients/javascript.md). ' +
       'A call that fails throws or rejects with a [`GamemeshError`](#gamemesherror), and [Errors](errors.md) explains each `code`.',
     modules: ['client'],
     main: [
@@ -38,6 +38,14 @@ const PAGES: readonly Page[] = [
       'SpectatedMatchEvents',
       'GamemeshError',
     ],
+  },
+  {
+    file: 'react-api.md',
+    title: 'React API',
+    intro:
+      'Everything that `@gamemesh/client/react` exports. For an introduction, see [React](../clients/react.md).',
+    modules: ['client/react'],
+    main: ['useGuest', 'useSession', 'useMatch', 'useLog', 'useMatchTime'],
   },
   {
     file: 'rules-api.md',
@@ -91,7 +99,7 @@ const PAGES: readonly Page[] = [
 
 async function readModules(): Promise<readonly DeclarationReflection[]> {
   const app = await Application.bootstrap({
-    entryPoints: ['', 'client', 'mesh/sdk', 'testing', 'vite'].map((folder) =>
+    entryPoints: ['', 'client', 'client/react', 'mesh/sdk', 'testing', 'vite'].map((folder) =>
       join(ROOT, 'src', folder, 'index.ts').replaceAll('\\', '/'),
     ),
     tsconfig: join(ROOT, 'tsconfig.build.json'),

@@ -1,6 +1,6 @@
+import { type Login, useSession } from '@gamemesh/client/react'
 import { useEffect, useMemo, useState, useSyncExternalStore } from 'react'
 import { describeError } from './errors.ts'
-import { type Login, useSession } from './hooks/gamemesh.ts'
 import { useGames } from './hooks/use-games.ts'
 import { useLiveLobby } from './hooks/use-live-lobby.ts'
 import { Router } from './router.ts'

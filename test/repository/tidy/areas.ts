@@ -4,6 +4,7 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/base/', 0],
   // The client runs inside games, so it imports nothing else.
   ['src/client/', 0],
+  ['src/client/react/', 0.1],
   ['src/mesh/', 1],
   ['src/mesh/transport/', 1.1],
   ['src/mesh/sdk/', 1.2],

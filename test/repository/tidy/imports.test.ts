@@ -10,7 +10,7 @@ const ENTRIES: readonly RegExp[] = [
   /^src\/cli\/main\.ts$/,
   /^src\/testing\/index\.ts$/,
   /^src\/mesh\/sdk\/index\.ts$/,
-  /^src\/client\/index\.ts$/,
+  /^src\/client\/(react\/)?index\.ts$/,
   // Runs as a child process.
   /^src\/backend\/rules-vm\/bundler-process\.ts$/,
   // Runs as a worker thread.

@@ -1,4 +1,4 @@
-import { useMatch } from '../hooks/gamemesh.ts'
+import { useMatch } from '@gamemesh/client/react'
 import { useAction } from '../hooks/use-action.ts'
 import type { Router } from '../router.ts'
 import type { ChessMatch } from '../types.ts'

@@ -1,13 +1,23 @@
+import type { Match } from '@gamemesh/client'
+import { useMatchTime } from '@gamemesh/client/react'
 import type { Color } from 'chess.js'
+import { use } from 'react'
 import { COLOR_NAMES, type Game, hasClock, isToMove, timeLeftMs } from '../../shared/game.ts'
 import { Piece } from '../board/piece.tsx'
 import { formatTime } from '../format-time.ts'
-import { type MatchClock, useMatchTime } from '../hooks/gamemesh.ts'
+import { ConnectionContext } from '../ui/page.tsx'
 
 const LOW_TIME_MS = 10_000
 
-export function PlayerBar({ game, color, clock }: { game: Game; color: Color; clock: MatchClock }) {
-  const nowMs = useMatchTime(clock) ?? game.turnStartedAtMs
+interface Props {
+  game: Game
+  color: Color
+  clock: Pick<Match, 'nowMs'>
+}
+
+export function PlayerBar({ game, color, clock }: Props) {
+  const isConnected = use(ConnectionContext) !== 'reconnecting'
+  const nowMs = useMatchTime(clock, isConnected) ?? game.turnStartedAtMs
   const leftMs = timeLeftMs(game, color, nowMs)
   const forfeitAtMs = game.forfeitAtMs[color]
 
@@ -24,7 +34,7 @@ export function PlayerBar({ game, color, clock }: { game: Game; color: Color; cl
         <div
           className="clock"
           role="timer"
-          data-running={isToMove(game, color)}
+          data-running={isConnected && isToMove(game, color)}
           data-low={leftMs < LOW_TIME_MS}
         >
           {formatTime(leftMs)}

@@ -1,6 +1,7 @@
-import { useEffect, useState } from 'react'
+import { use, useEffect, useState } from 'react'
 import type { Router } from '../router.ts'
 import type { GameEntry } from '../types.ts'
+import { ConnectionContext } from '../ui/page.tsx'
 import { Banner } from '../ui/banner.tsx'
 import { GameRow } from './game-row.tsx'
 import './list.css'
@@ -50,11 +51,14 @@ export function GameList({ games, userId, router }: Props) {
 
 function useWallTime(): number {
   const [nowMs, setNowMs] = useState(Date.now)
+  const isConnected = use(ConnectionContext) === 'live'
 
   useEffect(() => {
+    if (!isConnected) return undefined
+
     const timer = setInterval(() => setNowMs(Date.now()), 1000)
     return () => clearInterval(timer)
-  }, [])
+  }, [isConnected])
 
   return nowMs
 }

@@ -1,6 +1,6 @@
+import { useMatch } from '@gamemesh/client/react'
 import { readName } from '../../shared/profile.ts'
 import { readTimeControl, TIME_CONTROLS } from '../../shared/time-controls.ts'
-import { useMatch } from '../hooks/gamemesh.ts'
 import { useAction } from '../hooks/use-action.ts'
 import { inviteLink } from '../links.ts'
 import type { ChessMatch } from '../types.ts'

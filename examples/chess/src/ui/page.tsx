@@ -1,9 +1,11 @@
-import type { ReactNode } from 'react'
+import { createContext, type ReactNode } from 'react'
 import { Piece } from '../board/piece.tsx'
 
 const CONNECTION_LABELS = { connecting: 'Connecting…', live: 'Online', reconnecting: 'Reconnecting…' }
 
 export type Connection = keyof typeof CONNECTION_LABELS
+
+export const ConnectionContext = createContext<Connection | undefined>(undefined)
 
 interface Props {
   connection?: Connection
@@ -13,7 +15,7 @@ interface Props {
 
 export function Page({ connection, navigation, children }: Props) {
   return (
-    <>
+    <ConnectionContext value={connection}>
       <header>
         {navigation}
         <h1>
@@ -26,7 +28,7 @@ export function Page({ connection, navigation, children }: Props) {
         )}
       </header>
       <main>{children}</main>
-    </>
+    </ConnectionContext>
   )
 }
 

@@ -1,70 +1,50 @@
 import { randomUUID } from 'node:crypto'
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { afterAll, beforeAll, expect, it } from '@jest/globals'
-import { h, render } from 'preact'
+import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals'
 import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
+import { GamemeshError, type Match } from '#src/client/index.ts'
+import { useGuest, useLog, useMatch, useMatchTime, useSession } from '#src/client/react/index.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
-import { linkPackages } from '#support/guide-project.ts'
-import { ROOT } from '#support/project-files.ts'
+import { useReact } from '#support/render-hook.ts'
 import { useProjects } from './project.ts'
 
 const PLAYER_KEY = randomUUID()
 const RULES = `export const view = (state) => state
-export const reduce = (_state, { move = 0 }, { players }) =>
-  move === 'end' ? { state: 0, result: 'draw' } : { state: move, turn: [players[move].userId] }`
+export function reduce(state, { move = 0 }, { players }) {
+  if (move.text) return { state, log: [{ data: move, to: move.to }] }
+  return move === 'end' ? { state: 0, result: 'draw' } : { state: move, turn: [players[move].userId] }
+}`
 
 const writeProject = useProjects()
-let hooks: Record<'useSession' | 'useMatch' | 'useMatchTime', (...args: unknown[]) => unknown>
+const renderHook = useReact()
 let cluster: InProcessCluster
 let url: string
 
 beforeAll(async () => {
-  const folder = dirname(writeProject(RULES))
-  cpSync(join(ROOT, 'examples/chess/src/hooks/gamemesh.ts'), join(folder, 'gamemesh.ts'))
-  linkPackages(join(folder, 'node_modules'))
-
-  // Preact has the same hooks, and is already a dependency. The tests of chess run this file in React.
-  const react = join(folder, 'node_modules/react')
-  mkdirSync(react)
-  writeFileSync(join(react, 'index.js'), `export * from '${import.meta.resolve('preact/compat')}'`)
-
-  hooks = await import(pathToFileURL(join(folder, 'gamemesh.ts')).href)
-  cluster = new InProcessCluster({ PLAYER_KEY, MATCH_QUEUES: join(folder, 'queues.json') })
+  const folder = dirname(writeProject(RULES, { min_players: 1 }))
+  cluster = new InProcessCluster({ PLAYER_KEY, GUESTS: 'true', MATCH_QUEUES: join(folder, 'queues.json') })
   url = (await cluster.addServer()).url
 })
 
+afterEach(() => void jest.restoreAllMocks())
 afterAll(() => cluster.close())
 
 const loginOf = (userId: string) => ({ userId, token: signPlayerToken(PLAYER_KEY, userId) })
+const logOf = (...texts: string[]) => ({
+  isLoading: false,
+  entries: texts.map((text) => ({ data: { text } })),
+})
 
-/** Renders a component that only calls the hook, and so needs no DOM. */
-function renderHook(hook: (...args: unknown[]) => unknown, ...initialArgs: unknown[]) {
-  const container = {} as Parameters<typeof render>[1]
-  const results: unknown[] = []
-  function Component({ args }: { args: unknown[] }) {
-    results.push(hook(...args))
-    return null
-  }
-  const rerender = (...args: unknown[]) => render(h(Component, { args }), container)
-  rerender(...initialArgs)
-
-  return {
-    results,
-    rerender,
-    until: (expected: Record<string, unknown>) =>
-      eventually(`the hook returns ${Object.keys(expected).join(', ')}`, () => {
-        expect(results.at(-1)).toMatchObject(expected)
-        return Object(results.at(-1))
-      }),
-    [Symbol.dispose]: () => render(null, container),
-  }
+async function startAlone(userId: string): Promise<Disposable & { match: Match }> {
+  const app = renderHook(useSession, url, loginOf(userId))
+  const match = await (await app.until({ status: 'live' })).session.createLobby('game')
+  await match.start()
+  return { ...app, match }
 }
 
-it('[DOC-964] useSession follows a login that arrives, is renewed, changes and ends', async () => {
-  using app = renderHook(hooks.useSession, url, null)
+it('[CLIENT-1840] useSession follows a login that arrives, is renewed, changes and ends', async () => {
+  using app = renderHook(useSession, url, null)
   await app.until({ status: 'signedOut' })
 
   app.rerender(url, loginOf('ann'))
@@ -80,19 +60,20 @@ it('[DOC-964] useSession follows a login that arrives, is renewed, changes and e
   await eventually('the session uses the new token', () => session.matches().then(() => isRenewed))
   expect((await app.until({ status: 'live' })).match).toBe(lobby)
 
+  const renders = app.results.length
   app.rerender(url, loginOf('bob'))
-  expect(app.results.at(-1)).toEqual({ status: 'connecting', retry: expect.any(Function) })
-  expect(await app.until({ status: 'live', session: { userId: 'bob' } })).not.toHaveProperty('match')
+  expect(app.results[renders]).toEqual({ status: 'connecting', retry: expect.any(Function) })
+  await app.until({ status: 'live', session: { userId: 'bob' }, match: null })
   await expect(session.play('game')).rejects.toMatchObject({ code: 'session_ended' })
 
   app.rerender(url, null)
-  expect(await app.until({ status: 'signedOut' })).not.toHaveProperty('session')
+  await app.until({ status: 'signedOut', session: undefined })
   app.rerender(url, loginOf('ann'))
   await app.until({ match: { id: lobby.id } })
 })
 
-it('[DOC-964] useSession reports a failure, and tries again on request', async () => {
-  using app = renderHook(hooks.useSession, url, { userId: 'cat', token: 'invalid' })
+it('[CLIENT-1840] useSession reports a failure, and tries again on request', async () => {
+  using app = renderHook(useSession, url, { userId: 'cat', token: 'invalid' })
   const { retry } = await app.until({ status: 'failed', error: { code: 'unauthorized' } })
 
   app.rerender(url, loginOf('cat'))
@@ -104,10 +85,10 @@ it('[DOC-964] useSession reports a failure, and tries again on request', async (
   await app.until({ status: 'failed', error: { cause: 'exited' } })
 })
 
-it('[DOC-964] useSession replaces a session that no longer exists', async () => {
+it('[CLIENT-1840] useSession replaces a session that no longer exists', async () => {
   await using first = new InProcessCluster({ PLAYER_KEY })
   const server = await first.addServer()
-  using app = renderHook(hooks.useSession, server.url, loginOf('dan'))
+  using app = renderHook(useSession, server.url, loginOf('dan'))
   const { session } = await app.until({ status: 'live' })
 
   await server.close()
@@ -117,20 +98,17 @@ it('[DOC-964] useSession replaces a session that no longer exists', async () => 
   await app.until({ status: 'live', session: { id: expect.not.stringContaining(session.id) } })
 })
 
-it('[DOC-964] useMatch renders a match from its lobby to its rematch', async () => {
-  using eve = renderHook(hooks.useSession, url, loginOf('eve'))
-  using fay = renderHook(hooks.useSession, url, loginOf('fay'))
+it('[CLIENT-1840] useMatch renders a match from its lobby to its rematch', async () => {
+  using eve = renderHook(useSession, url, loginOf('eve'))
+  using fay = renderHook(useSession, url, loginOf('fay'))
   const match = await (await eve.until({ status: 'live' })).session.createLobby('game')
-  using table = renderHook(hooks.useMatch, match)
-  expect(table.results).toMatchObject([{ status: 'lobby', host: 'eve', state: null }])
+  using table = renderHook(useMatch, match)
+  expect(table.results[0]).toMatchObject({ status: 'lobby', host: 'eve', state: null })
 
-  const other = await (await fay.until({ status: 'live' })).session.joinLobby(match.code)
+  const other = await (await fay.until({ status: 'live' })).session.joinLobby(String(match.code))
   await table.until({ players: [{ userId: 'eve' }, { userId: 'fay' }] })
   await match.start()
   await table.until({ status: 'running', state: 0, turn: ['eve'] })
-
-  using clock = renderHook(hooks.useMatchTime, match)
-  await eventually('the time advances', () => Number(clock.results.at(-1)) > Number(clock.results[0]))
 
   await match.move(1)
   expect(table.results).toContainEqual(expect.objectContaining({ state: 0, pendingMoves: [1] }))
@@ -142,4 +120,118 @@ it('[DOC-964] useMatch renders a match from its lobby to its rematch', async () 
 
   table.rerender(await match.rematch())
   expect(table.results.at(-1)).not.toHaveProperty('ended')
+})
+
+it('[CLIENT-1841] useSession reports no match only once it knows that there is none', async () => {
+  using app = renderHook(useSession, url, undefined)
+  expect(app.results.at(-1)).toMatchObject({ status: 'connecting', match: undefined })
+  app.rerender(url, loginOf('gus'))
+  const { session } = await app.until({ match: null })
+  const lobby = await session.createLobby('game')
+
+  using newTab = renderHook(useSession, url, loginOf('gus'))
+  await newTab.until({ match: { id: lobby.id } })
+  expect(newTab.results.filter((each) => each.match === null || (each.session && !each.match))).toEqual([])
+})
+
+it('[CLIENT-1842] useGuest creates one guest for each key, and resumes it', async () => {
+  const items = new Map<string, string>()
+  const storage = {
+    getItem: (name: string) => items.get(name) ?? null,
+    setItem: (name: string, value: string) => void items.set(name, value),
+  }
+  using app = renderHook(useGuest, url, { storage })
+  const { guest } = await app.until({ guest: expect.anything() })
+  app.rerender([url], { storage })
+  expect(app.results.at(-1)?.guest).toBe(guest)
+
+  app.rerender(url, { storage, key: 'tv' })
+  await app.until({ guest: { userId: expect.not.stringContaining(guest.userId) } })
+  app.rerender(url, { storage })
+  await app.until({ guest: { userId: guest.userId } })
+  expect([...items.values()].map((json) => JSON.parse(json).length)).toEqual([1, 1])
+})
+
+it('[CLIENT-1842] useGuest reports a failure', async () => {
+  using app = renderHook(useGuest, 'not an address')
+  await app.until({ guest: undefined, error: { code: 'invalid_argument' } })
+})
+
+it('[CLIENT-1843] useLog has each entry once, from before it mounted and from while the player was offline', async () => {
+  using hal = renderHook(useSession, url, loginOf('hal'))
+  const sender = await (await hal.until({ status: 'live' })).session.createLobby('game')
+
+  // Only Ivy opens sockets from here on. Nothing listens on port 1.
+  const sockets: WebSocket[] = []
+  let isOffline = false
+  const RealSocket = WebSocket
+  using cleanup = new DisposableStack()
+  cleanup.defer(() => (globalThis.WebSocket = RealSocket))
+  globalThis.WebSocket = class extends RealSocket {
+    constructor(address: string | URL, protocols?: string | string[]) {
+      super(isOffline ? 'ws://127.0.0.1:1' : address, protocols)
+      sockets.push(this)
+    }
+  }
+  using ivy = renderHook(useSession, url, loginOf('ivy'))
+  const match = await (await ivy.until({ status: 'live' })).session.joinLobby(String(sender.code))
+  await sender.start()
+  await match.move({ text: 'earlier' })
+
+  using log = renderHook(useLog, match)
+  await sender.move({ text: 'live' })
+  await log.until(logOf('earlier', 'live'))
+
+  isOffline = true
+  for (const socket of sockets) socket.close()
+  await ivy.until({ status: 'reconnecting' })
+  // The match's row cannot hold this much, so the client has to fetch a gap.
+  const missed = ['a', 'b', 'c', 'd', 'e', 'f'].map((letter) => letter.repeat(1_900))
+  for (const text of missed) await sender.move({ text })
+  await sender.move({ text: 'private', to: ['hal'] })
+  isOffline = false
+  await ivy.until({ status: 'live' })
+  await sender.move({ text: 'last' })
+
+  const { entries } = await log.until(logOf('earlier', 'live', ...missed, 'last'))
+  for (const each of log.results) expect(each.entries).toEqual(entries.slice(0, each.entries.length))
+})
+
+it('[CLIENT-1843] useLog holds new entries back until the earlier ones arrive, even if their read fails', async () => {
+  using player = await startAlone('joe')
+  const { match } = player
+  await match.move({ text: 'earlier' })
+  const outage = Promise.withResolvers<never>()
+  const readLog = jest
+    .spyOn(match, 'readLog')
+    .mockReturnValue({ [Symbol.asyncIterator]: () => ({ next: () => outage.promise }) })
+
+  using log = renderHook(useLog, match)
+  await match.move({ text: 'later' })
+  readLog.mockRestore()
+  outage.reject(new GamemeshError('unreachable', 'No server responded.'))
+
+  await log.until(logOf('earlier', 'later'))
+  expect(new Set(log.results.map(({ entries }) => entries.length))).toEqual(new Set([0, 2]))
+
+  using other = await startAlone('kim')
+  const renders = log.results.length
+  log.rerender(other.match)
+  await log.until(logOf())
+  expect(log.results.slice(renders).flatMap(({ entries }) => entries)).toEqual([])
+})
+
+it('[CLIENT-1844] useMatchTime stands still while the player is not connected', async () => {
+  using player = await startAlone('lea')
+  const { match } = player
+  using clock = renderHook(useMatchTime, match, true)
+  clock.rerender(match, false)
+  const stoppedAtMs = Number(clock.results.at(-1))
+
+  await eventually('several ticks are due', () => Number(match.nowMs()) > stoppedAtMs + 350)
+  clock.rerender(match, false)
+  expect(clock.results.at(-1)).toBe(stoppedAtMs)
+
+  clock.rerender(match, true)
+  await eventually('the time continues', () => Number(clock.results.at(-1)) > stoppedAtMs)
 })

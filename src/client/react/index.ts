@@ -1,0 +1,6 @@
+// The public API of `@gamemesh/client/react`. The main entry point never imports this folder, so it needs no React.
+export { type GuestResult, useGuest } from './use-guest.ts'
+export { type LogResult, useLog } from './use-log.ts'
+export { type MatchFields, useMatch } from './use-match.ts'
+export { useMatchTime } from './use-match-time.ts'
+export { type Login, type SessionResult, useSession } from './use-session.ts'

@@ -1,0 +1,86 @@
+import { useEffect, useRef } from 'react'
+import { errorWithCause } from '../errors.ts'
+import { connect, type GameSession, type GameTypes, type Match, type TokenSource } from '../index.ts'
+import { useSubscription } from './use-subscription.ts'
+
+/** A session ends for these reasons while a device sleeps or after a restore. A new session resumes the match. */
+const RESTART_REASONS = ['expired', 'not_found', 'restored']
+
+/** A player from your login service, or a guest from `useGuest()`. */
+export interface Login {
+  readonly userId: string
+  readonly token: TokenSource
+}
+
+/** What `useSession()` returns. */
+export interface SessionResult<Game extends GameTypes = GameTypes> {
+  /** The client recovers from `reconnecting` by itself. After `failed`, call `retry`. */
+  readonly status: 'signedOut' | 'connecting' | 'live' | 'reconnecting' | 'failed'
+  /** Undefined until the session has started and `match` is known, and after a failure. */
+  readonly session: GameSession<Game> | undefined
+  /**
+   * The player's latest live match or lobby. It is `undefined` while it is not known yet, and `null` if the player has
+   * none. A match stays set after it ends or the player leaves it, so that you can show the result.
+   */
+  readonly match: Match<Game> | null | undefined
+  /** Why the status is `failed`. If the session has ended, the error's `cause` is the reason. */
+  readonly error: Error | undefined
+  /** Connects again. */
+  readonly retry: () => void
+}
+
+/**
+ * Keeps a session open while the player is logged in, and replaces it if it expires. Call it once, near the root of your
+ * app. The arguments can be new objects on every render, because only another user ID or address reconnects.
+ *
+ * @param login Pass `undefined` while the login is in progress, and `null` if the player is signed out.
+ */
+export function useSession<Game extends GameTypes = GameTypes>(
+  urls: string | readonly string[],
+  login: Login | null | undefined,
+): SessionResult<Game> {
+  const latestLogin = useRef(login)
+  useEffect(() => {
+    latestLogin.current = login
+  })
+
+  const [connection, retry] = useSubscription<SessionResult<Game>>(
+    async (update, signal) => {
+      if (!login) return
+
+      const token = () => {
+        // A request can outlast a logout, and must not use the next player's token.
+        const { token: source } = latestLogin.current?.userId === login.userId ? latestLogin.current : login
+        return typeof source === 'string' ? source : source()
+      }
+      const client = await connect(urls, { token, signal })
+      const session = await client.start<Game>(login.userId, { signal })
+      if (signal.aborted) return session.disconnect()
+
+      // Unlike exit(), this leaves the session to the player's other tabs.
+      signal.addEventListener('abort', () => session.disconnect())
+      session.on('connection', update)
+      session.on('ended', ({ reason }) => {
+        if (RESTART_REASONS.includes(reason)) retry()
+        else update({ error: errorWithCause('session_ended', 'Your session has ended.', reason) })
+      })
+
+      // The socket delivers a match if there is one, but it never says that there is none.
+      try {
+        update({ session, match: session.match ?? (await session.fetchMatch()) ?? null })
+      } catch (error) {
+        session.disconnect()
+        throw error
+      }
+      session.on('match', (match) => update({ match }))
+    },
+    [String(urls), login?.userId],
+  )
+
+  const { status = 'connecting', session, match, error } = connection
+  const withoutSession = { session: undefined, match: undefined, error, retry }
+  if (login === null) return { ...withoutSession, status: 'signedOut' }
+  if (error) return { ...withoutSession, status: 'failed' }
+  if (!session) return { ...withoutSession, status: 'connecting' }
+  return { status, session, match, error, retry }
+}
