@@ -60,7 +60,7 @@ it('[PACK-1] gamemesh includes every file that its documents link to', () => {
     return links.map((link) => join(page, '..', link))
   })
 
-  expect(linked).toContain('examples/chess/src/hooks/gamemesh.ts')
+  expect(linked).toContain('examples/party/src/phone.tsx')
   expect(linked.filter((path) => !existsSync(join(root, path)))).toEqual([])
 })
 

@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
 import { expectAccessible } from '#support/browser/accessibility.ts'
@@ -13,11 +13,10 @@ import {
   SCHOLARS_MATE,
   startLobby,
 } from '#support/browser/chess-page.ts'
-import { buildChess, serveChess } from '#support/browser/chess-project.ts'
+import { buildChess, serveExample } from '#support/browser/example-project.ts'
 import { shell } from '#support/browser/generated-game.ts'
 import { takeScreenshots } from '#support/browser/screenshots.ts'
 import { eventually } from '#support/eventually.ts'
-import { readProjectFile } from '#support/project-files.ts'
 
 const SMALL_PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
 /** The size of a frame in `/seats`, in a window of 1280 by 800. */
@@ -33,7 +32,7 @@ let browser: Browser
 beforeAll(async () => {
   folder = await buildChess()
   cleanup.defer(() => rmSync(folder, { recursive: true }))
-  url = cleanup.use(await serveChess(folder)).url
+  url = cleanup.use(await serveExample(folder)).url
   browser = cleanup.use(await openBrowser())
 })
 
@@ -170,6 +169,9 @@ it('[GAME-820, GAME-865] a player can move by keyboard or by dragging, resume af
   await white.sees('Your turn')
   await white.page.context().setOffline(true)
   await white.sees('Reconnecting…')
+  const shownMs = await white.clockMs('White')
+  await eventually('the clock runs on', async () => (await black.clockMs('White')) < shownMs - 1_000)
+  expect(await white.clockMs('White')).toBe(shownMs)
   await white.sendMove('e4d5')
   await white.button('d5, White pawn').waitFor()
   expect(await white.moves.count()).toBe(2)
@@ -372,12 +374,4 @@ it('[GAME-820] a player loses on time, or after a long disconnect', async () => 
   await white.page.getByText('By forfeit').waitFor({ timeout: 120_000 })
   await Promise.all([white.sees('You win'), patient.sees('You win'), slow.sees('On time')])
   expect(await patient.clockMs('White')).toBe(0)
-})
-
-it("[DOC-964] the client guide's components have no type errors", async () => {
-  const [, sample = ''] = /```tsx\n(.*?)```/s.exec(readProjectFile('docs/clients/javascript.md')) ?? []
-  expect(sample).toContain('useSession')
-
-  writeFileSync(`${folder}/src/sample.tsx`, sample)
-  await shell('cp node_modules/gamemesh/examples/chess/src/hooks/gamemesh.ts src/ && npx tsc', folder)
 })

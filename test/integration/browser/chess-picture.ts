@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { openBrowser } from '#support/browser/browser.ts'
 import { PHONE } from '#support/browser/cards-table.ts'
 import { ChessPage, playMoves, quickPlay } from '#support/browser/chess-page.ts'
-import { buildChess, serveChess } from '#support/browser/chess-project.ts'
+import { buildChess, serveExample } from '#support/browser/example-project.ts'
 
 const PICTURES = join(import.meta.dirname, '../../../docs/pictures')
 
 await using cleanup = new AsyncDisposableStack()
 const folder = await buildChess()
 cleanup.defer(() => rmSync(folder, { recursive: true }))
-const { url } = cleanup.use(await serveChess(folder))
+const { url } = cleanup.use(await serveExample(folder))
 const browser = cleanup.use(await openBrowser())
 
 const open = async (name: string) => ChessPage.open(await browser.newPage(PHONE), url, name)

@@ -1,4 +1,4 @@
-// Installs and runs a copy of examples/chess.
+// Installs and runs a copy of an example that is a project of its own.
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
@@ -10,15 +10,14 @@ import { requireTwoPlayers, shell, startServing } from './generated-game.ts'
 const GENERATED = new Set(['.env', 'data', 'dist', 'node_modules', 'package-lock.json', 'vendor'])
 
 /** Returns a temporary folder with the installed and built project. The caller must remove it. */
-export async function buildChess({ hasComputer = false } = {}): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'gamemesh-chess-'))
+export async function buildExample(name: 'chess' | 'party'): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), `gamemesh-${name}-`))
 
   try {
-    cpSync(join(ROOT, 'examples/chess'), folder, {
+    cpSync(join(ROOT, 'examples', name), folder, {
       recursive: true,
       filter: (path) => !GENERATED.has(basename(path)),
     })
-    if (!hasComputer) requireTwoPlayers(folder, 'chess')
     installProject(folder)
     await shell('npm run build', folder)
     return folder
@@ -28,8 +27,14 @@ export async function buildChess({ hasComputer = false } = {}): Promise<string> 
   }
 }
 
+export async function buildChess({ hasComputer = false } = {}): Promise<string> {
+  const folder = await buildExample('chess')
+  if (!hasComputer) requireTwoPlayers(folder, 'chess')
+  return folder
+}
+
 /** Runs the production server until the result is disposed of. */
-export async function serveChess(folder: string): Promise<AsyncDisposable & { url: string }> {
+export async function serveExample(folder: string): Promise<AsyncDisposable & { url: string }> {
   const port = await freePorts(1)
   const url = `http://localhost:${port}`
 
