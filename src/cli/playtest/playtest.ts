@@ -2,9 +2,11 @@ import { existsSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { readQueueFile } from '../../backend/config/queue-file.ts'
+import { MAX_MATCH_PLAYERS } from '../../backend/matches/match-config.ts'
 import { errorMessage } from '../../base/errors.ts'
 import { jsonOrString } from '../../platform/config/parsers.ts'
 import { file } from '../../platform/config/settings.ts'
+import { pluralize } from '../../status-text/format.ts'
 import { loadTestRules, type TestRules } from '../../testing/load-rules.ts'
 import { runPlaytest } from '../../testing/playtest/playtest.ts'
 import type { PlayedGame, PlaytestQueue } from '../../testing/playtest/random-game.ts'
@@ -12,15 +14,6 @@ import { type Command, count, runCommand } from '../flags.ts'
 import { Progress } from '../progress.ts'
 import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_USAGE, printNotice } from '../terminal.ts'
 import { formatReport } from './report.ts'
-
-const TWO_PLAYERS: PlaytestQueue = {
-  teams: 2,
-  teamSize: 1,
-  minPlayers: 2,
-  backfill: false,
-  awayMs: undefined,
-  maxDurationMs: Infinity,
-}
 
 export const PLAYER_FLAGS = {
   data: { placeholder: 'JSON', parse: jsonOrString, description: "every player's ticket data" },
@@ -34,6 +27,11 @@ const PLAYTEST = {
   flags: {
     games: { ...count('number of games for each queue', 1, 1_000_000), default: '1000' },
     seed: { ...count('seed of the games'), default: '1' },
+    players: {
+      ...count('number of players at the start of each game', 1, MAX_MATCH_PLAYERS),
+      defaultDescription: 'any number that the queue allows',
+    },
+    maxMoves: count('stop each game after this many moves, without counting it as unfinished', 1, 100_000),
     queues: {
       ...file('queues that use the module'),
       defaultDescription: 'the nearest queues.json in or above the folder of RULES',
@@ -43,7 +41,7 @@ const PLAYTEST = {
     settings: { placeholder: 'JSON', parse: jsonOrString, description: "the lobby's settings" },
   },
   notes:
-    'The players choose from what the module\'s "moves(view, userId)" export returns. If no queue uses the module, games have two players. The command exits with status 1 if it finds a bug. See docs/build/testing-rules.md.',
+    'The players choose from what the module\'s "moves(view, userId)" export returns. If no queue uses the module, games have two players by default. The command exits with status 1 if it finds a bug. See docs/build/testing-rules.md.',
 } satisfies Command
 
 export function playtest(argv: readonly string[]): Promise<number> {
@@ -58,7 +56,7 @@ export function playtest(argv: readonly string[]): Promise<number> {
       )
 
     let status = EXIT_OK
-    for (const [title, queue] of chooseQueues(rules, path, queues)) {
+    for (const [title, queue] of chooseQueues(rules, path, queues, options.players)) {
       process.stdout.write(`Playing ${title}.\n\n`)
       const progress = new Progress('playing', { logWhenNotTty: true })
       const report = await runPlaytest(rules, {
@@ -70,7 +68,7 @@ export function playtest(argv: readonly string[]): Promise<number> {
 
       if (report.gameCount === 0)
         throw new CommandError(
-          `the rules rejected every start with "${report.rejectedStarts[0]}"; check --queues, --data, --profile and --settings`,
+          `the rules rejected every start with "${report.rejectedStarts[0]}"; check --queues, --players, --data, --profile and --settings`,
         )
       if (!onTask && report.games.some(({ hadTask }) => hadTask))
         printNotice(
@@ -104,28 +102,54 @@ function checkSomeMoveAccepted(games: readonly PlayedGame[]): void {
   if (games.some(({ moveCount }) => moveCount > 0)) return
 
   const cause = games.find((game) => game.firstRejection)?.firstRejection ?? 'the list was always empty'
-  throw new CommandError(`no listed move was accepted: ${cause}; check the "moves" export`)
+  throw new CommandError(`no listed move was accepted: ${cause}; check the "moves" export and --players`)
 }
 
 function chooseQueues(
   rules: TestRules,
   rulesPath: string,
   requestedFile: string | undefined,
+  players: number | undefined,
 ): [title: string, queue: PlaytestQueue][] {
   const path = requestedFile ?? findQueueFile(dirname(resolve(rulesPath)))
-  if (path === undefined) return [['with two players, because there is no queues.json', TWO_PLAYERS]]
+  if (path === undefined) return [defaultQueue('there is no queues.json', players)]
 
   const { queues, errors } = readQueueFile(path)
   if (errors.length > 0)
     throw new CommandError(errors.map((error) => `${path}: ${error}`).join('\n'), EXIT_USAGE)
 
   const matching = [...queues.values()].filter((queue) => queue.rules?.digest === rules.digest)
-  if (matching.length === 0)
-    return [[`with two players, because no queue in ${path} uses these rules`, TWO_PLAYERS]]
-  return matching.map((queue) => [
+  if (matching.length === 0) return [defaultQueue(`no queue in ${path} uses these rules`, players)]
+
+  const fitting = matching.filter(
+    ({ minPlayers, teams, teamSize }) =>
+      players === undefined || (players >= minPlayers && players <= teams * teamSize),
+  )
+  if (fitting.length === 0) {
+    const ranges = matching.map(
+      ({ name, minPlayers, teams, teamSize }) =>
+        `from ${minPlayers} to ${teams * teamSize} for the queue "${name}"`,
+    )
+    throw new CommandError(`--players must be ${ranges.join(', or ')}`, EXIT_USAGE)
+  }
+  return fitting.map((queue) => [
     `the ${queue.isAsync ? 'asynchronous ' : ''}queue "${queue.name}" of ${path}`,
     queue,
   ])
+}
+
+function defaultQueue(cause: string, players = 2): [title: string, queue: PlaytestQueue] {
+  return [
+    `with ${pluralize(players, 'player')} and default settings, because ${cause}`,
+    {
+      teams: players,
+      teamSize: 1,
+      minPlayers: players,
+      backfill: false,
+      awayMs: undefined,
+      maxDurationMs: Infinity,
+    },
+  ]
 }
 
 function findQueueFile(folder: string): string | undefined {

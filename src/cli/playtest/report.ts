@@ -59,7 +59,7 @@ function formatStatistics(normalGames: readonly PlayedGame[]): string {
 
 function formatEndings(normalGames: readonly PlayedGame[], hostileGames: readonly PlayedGame[]): string {
   const endedByTimer = normalGames.filter(({ isEndedByTimer }) => isEndedByTimer)
-  const unfinished = hostileGames.filter(({ isFinished }) => !isFinished)
+  const unfinished = hostileGames.filter(({ isFinished, isStopped }) => !isFinished && !isStopped)
   return [
     `Normal games that a timer ended: ${Math.round((100 * endedByTimer.length) / normalGames.length)}%`,
     `Unfinished hostile games: ${unfinished.length} of ${hostileGames.length}`,
@@ -73,7 +73,8 @@ function formatWins(games: readonly PlayedGame[]): string {
   return shares.join(', ')
 }
 
-function winnersOf({ isFinished, result }: PlayedGame): string[] {
+function winnersOf({ isFinished, isStopped, result }: PlayedGame): string[] {
+  if (isStopped) return ['reached --max-moves']
   if (!isFinished) return ['unfinished']
 
   const { winner, winners } = Object(result)

@@ -18,6 +18,9 @@ export interface PlaytestOptions {
   readonly queue: PlaytestQueue
   readonly games: number
   readonly seed: number
+  /** The number of players at the start. By default, each game draws a number that the queue allows. */
+  readonly players?: number | undefined
+  readonly maxMoves?: number | undefined
   readonly data: unknown
   readonly profile?: unknown
   readonly settings?: unknown
@@ -61,7 +64,7 @@ export async function runPlaytest(rules: TestRules, options: PlaytestOptions): P
 }
 
 async function playGame(rules: TestRules, options: PlaytestOptions, index: number) {
-  const { queue, seed, data, profile, onTask } = options
+  const { queue, seed, data, profile, onTask, maxMoves } = options
   const random = seededStream(seed, `game ${index}`)
   const hasMoves = rules.listMoves !== undefined
   const isHostile = !hasMoves || index % 2 === 1
@@ -75,6 +78,7 @@ async function playGame(rules: TestRules, options: PlaytestOptions, index: numbe
       profile,
       onTask,
       hasMoves,
+      maxMoves,
       isHostile,
       random,
     }).play()
@@ -85,13 +89,13 @@ async function playGame(rules: TestRules, options: PlaytestOptions, index: numbe
 
 /** Omits the defaults, because a report prints these options. */
 function drawMatchOptions(
-  { queue, data, profile, settings }: PlaytestOptions,
+  { queue, players: playerCount, data, profile, settings }: PlaytestOptions,
   isHostile: boolean,
   random: RandomStream,
 ): MatchOptions {
   const { teams, teamSize, minPlayers, backfill, isAsync } = queue
   const seats = teams * teamSize
-  const length = minPlayers + integerBelow(random, seats - minPlayers + 1)
+  const length = playerCount ?? minPlayers + integerBelow(random, seats - minPlayers + 1)
   const evenTeams = Array.from({ length: seats }, (_, seat) => seat % teams)
   // If one player can start a lobby, its members can leave any of the teams empty.
   const choosesTeams = isHostile && minPlayers === 1 && teams > 1

@@ -7,6 +7,7 @@ import { callHook } from './call-hook.ts'
 import { corrupt, inRandomOrder, pick } from './choices.ts'
 import type { Act, Action } from './recording.ts'
 
+/** With `maxMoves`, only the turns since the last move count, so that a game can reach any limit. */
 const MAX_TURNS = 1_000
 /** Applies if the module does not export `moves`. */
 const MAX_HOSTILE_ONLY_TURNS = 30
@@ -41,6 +42,7 @@ export interface GameSettings {
   readonly profile: unknown
   readonly onTask: OnTask | undefined
   readonly hasMoves: boolean
+  readonly maxMoves: number | undefined
   /** A hostile game also has invalid moves and answers, timeouts, disconnects, departures and joins. */
   readonly isHostile: boolean
   readonly random: RandomStream
@@ -57,6 +59,8 @@ export interface PlayedGame {
   readonly hadTask: boolean
   readonly isEndedByTimer: boolean
   readonly isFinished: boolean
+  /** Whether the game was still running when it reached `maxMoves`. */
+  readonly isStopped: boolean
   readonly result: unknown
 }
 
@@ -73,6 +77,7 @@ export class RandomGame {
   readonly #answers: unknown[] = []
   readonly #matchId = crypto.randomUUID()
   #firstRejection: string | undefined
+  #turnCount = 0
   #hadTurn = false
   #hadTask = false
   #isEndedByTimer = false
@@ -91,7 +96,8 @@ export class RandomGame {
     let wasIdle = false
 
     this.#checkTimer()
-    for (let turn = 0; turn < maxTurns && this.#match.nowMs < expiresAtMs; turn++) {
+    while (this.#turnCount < maxTurns && this.#match.nowMs < expiresAtMs && !this.#isStopped) {
+      this.#turnCount++
       this.#hadTurn ||= this.#match.turn.length > 0
       this.#hadTask ||= this.#match.awaitsAnswer
       this.#advance(MIN_TURN_MS * (1 + integerBelow(random, 5)))
@@ -125,12 +131,17 @@ export class RandomGame {
       hadTask: this.#hadTask || this.#match.awaitsAnswer,
       isEndedByTimer: this.#isEndedByTimer,
       isFinished: this.#isFinished,
+      isStopped: this.#isStopped,
       result: this.#match.result,
     }
   }
 
   get #isFinished(): boolean {
     return this.#match.endReason !== undefined && this.#match.endReason !== 'expired'
+  }
+
+  get #isStopped(): boolean {
+    return this.#playedMoves.length === this.#settings.maxMoves && !this.#match.endReason
   }
 
   #act(...action: Action): Error | undefined {
@@ -160,12 +171,13 @@ export class RandomGame {
   }
 
   #playListedMove(): boolean {
-    const { random } = this.#settings
+    const { maxMoves, random } = this.#settings
     for (const { userId } of inRandomOrder(random, this.#match.players)) {
       for (const move of inRandomOrder(random, this.#listMoves(userId))) {
         const rejection = this.#act('move', userId, move)
         if (!rejection) {
           this.#playedMoves.push(move)
+          if (maxMoves !== undefined) this.#turnCount = 0
           return true
         }
         this.#firstRejection ??= `${JSON.stringify(move)} was rejected with "${rejection.message}"`

@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, it, jest } from '@jest/globals'
@@ -255,6 +256,48 @@ describe('gamemesh playtest', () => {
     expect((await playtest(path, '--data', '{"deck":"a"}')).stdout).toContain(
       'away event failed: 0a,0a,1a,1a',
     )
+  })
+
+  describe('in a room that never ends', () => {
+    const ROOM = race(`return { state: { turn: players[2]?.userId }, backfill: true }`)
+    const QUEUE = { teams: 1, team_size: 9, min_players: 1 }
+
+    it.each([
+      { moves: 10, games: 20 },
+      { moves: 1_100, games: 1 },
+    ])(
+      '[RULES-1820, RULES-1821] stops after $moves moves, and reports no problem',
+      async ({ moves, games }) => {
+        const flags = `--players 6 --max-moves ${moves} --games ${games}`.split(' ')
+        const { status, stdout } = await playtest(writeProject(ROOM, QUEUE), ...flags)
+
+        expect(stdout).toMatch(
+          new RegExp(`WINS\n6 .* ${moves}/${moves}/${moves} +reached --max-moves: 100%\n\n`),
+        )
+        expect(stdout).toContain('Unfinished hostile games: 0 of')
+        expect(status).toBe(0)
+      },
+    )
+
+    it('[RULES-1821] accepts only a number of players that the queue allows, if there is a queue', async () => {
+      const path = writeProject(ROOM, QUEUE)
+      const play = () => playtest(path, '--players', '10', '--max-moves', '1')
+      expect(await play()).toMatchObject({
+        status: 2,
+        stderr: expect.stringContaining('--players must be from 1 to 9'),
+      })
+
+      rmSync(join(path, '../queues.json'))
+      expect((await play()).stdout).toMatch(/^10 +10 +1\/1\/1/m)
+    })
+  })
+
+  it('[RULES-1820] reports a win with the last allowed move, and a game that gets stuck earlier', async () => {
+    const won = writeProject(race(`if (state) state.total = 19`))
+    expect((await playtest(won, '--max-moves', '1')).stdout).toContain('p1: 100%')
+
+    const stuck = writeProject(race(`if (state) return { state: {}, timerAtMs: null }`))
+    expect((await playtest(stuck, '--max-moves', '2')).stdout).toContain('the game is stuck')
   })
 
   it('[LOBBY-750] uses the given settings and profile', async () => {
