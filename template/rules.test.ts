@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startMatch } from 'gamemesh/testing'
-import type { State } from './rules.ts'
+import type * as rules from './rules.ts'
 
 const RULES = new URL('./rules.ts', import.meta.url)
 
 /** Starts a match, in which the players take turns dropping discs into these columns. */
 async function play(...columns: number[]) {
-  const match = await startMatch<State>(RULES, { players: ['alice', 'bob'], seed: 1 })
+  const match = await startMatch<typeof rules>(RULES, { players: ['alice', 'bob'], seed: 1 })
   const [first, second] = match.state.seats
 
   for (const [turn, column] of columns.entries()) match.move(turn % 2 === 0 ? first : second, column)
@@ -40,7 +40,10 @@ test('illegal moves are rejected', async () => {
   const { match, first, second } = await play(0, 0, 0, 0, 0, 0)
 
   assert.throws(() => match.move(second, 1), /not your turn/)
-  for (const move of [0, -1, 1.5, '1']) assert.throws(() => match.move(first, move), /cannot play/)
+  for (const move of [0, -1, 1.5]) assert.throws(() => match.move(first, move), /cannot play/)
+
+  // A player can send any JSON value, and `as never` lets a test do the same.
+  assert.throws(() => match.move(first, '1' as never), /cannot play/)
 })
 
 test('a player who runs out of time loses', async () => {
@@ -60,7 +63,7 @@ test('a player who leaves loses', async () => {
 })
 
 test('the computer takes the empty seat, and beats a careless player', async () => {
-  const match = await startMatch<State>(RULES, { players: ['alice'], seed: 1 })
+  const match = await startMatch<typeof rules>(RULES, { players: ['alice'], seed: 1 })
   const computer = match.state.seats.find((userId) => userId !== 'alice')
 
   while (!match.endReason) match.move('alice', match.moves('alice')[0])

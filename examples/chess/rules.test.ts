@@ -3,13 +3,14 @@ import { test } from 'node:test'
 import type { MatchEvent } from 'gamemesh'
 import { type MatchOptions, startMatch } from 'gamemesh/testing'
 import { notifyPlayers } from './notifications.ts'
-import { MAX_HALF_MOVES, type State, type View } from './rules.ts'
-import type { Game, Position } from './shared/game.ts'
+import type * as rules from './rules.ts'
+import { MAX_HALF_MOVES } from './rules.ts'
+import type { Game } from './shared/game.ts'
 
 const RULES = new URL('./rules.ts', import.meta.url)
 
 async function newGame(options: Partial<MatchOptions> = {}) {
-  const match = await startMatch<State, unknown, View, Position>(RULES, {
+  const match = await startMatch<typeof rules>(RULES, {
     players: ['alice', 'bob'],
     ...options,
   })
@@ -81,7 +82,7 @@ test('illegal and malformed moves are rejected', async () => {
 
   assert.throws(() => match.move(black, { san: 'e4' }), /not your turn/)
   for (const move of [{ san: 'e5' }, { san: '--' }, { san: ['e4'] }, { action: 'win' }, 'e4', null])
-    assert.throws(() => match.move(white, move), /not legal/)
+    assert.throws(() => match.move(white, move as never), /not legal/)
 })
 
 const DRAWS = [
@@ -319,7 +320,7 @@ test('the computer takes the empty seat, and its answer must be a legal move', a
   assert.deepEqual(match.turn, [])
   assert.throws(() => match.move('alice', { san: 'e5' }), /not your turn/)
   for (const answer of [{ san: 'e4' }, { san: '--' }, null])
-    assert.throws(() => match.answer(answer), /not legal/)
+    assert.throws(() => match.answer(answer as never), /not legal/)
 
   match.answer({ san: 'e5', score: 0 })
   assert.deepEqual(match.turn, ['alice'])

@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import type { LogEntry, State, view } from '../../../../examples/cards/rules.js'
+import type * as rules from '../../../../examples/cards/rules.js'
 import { userId as userIdSchema } from '#src/backend/schemas/session.ts'
 import { integerBelow, seededStream } from '#src/base/rng.ts'
 import { startMatch, type TestMatch } from '#src/testing/index.ts'
 
-type Game = TestMatch<State, unknown, ReturnType<typeof view>, LogEntry>
+type Game = TestMatch<typeof rules>
 
 const RULES = new URL('../../../../examples/cards/rules.js', import.meta.url)
 const CARD = /\w+ of (?:spades|hearts|clubs|diamonds)/g
@@ -43,7 +43,7 @@ describe('the card game', () => {
           game.leave(players[integerBelow(choices, players.length)]?.userId ?? '')
         else if (roll < 2 && game.backfill) game.join(`new-${count}`)
         else if (roll < 5 || game.turn.length === 0) runOutOfTime(game)
-        else game.move(state.turn, game.moves(state.turn)[0])
+        else game.move(state.turn, game.moves(state.turn)[0] as rules.Move)
 
         const { seats, deck, pile, turn } = game.state
         const cards = [...deck, ...pile, ...seats.flatMap(({ hand }) => hand)]
@@ -76,7 +76,7 @@ describe('the card game', () => {
     [{ card: '8 of hearts', suit: ['clubs'] }],
   ])('[GAME-4] rejects the move %j', async (move) => {
     const game = await arrange(['5 of hearts', '8 of hearts', '9 of hearts'])
-    expect(() => game.move('ann', move)).toThrow(
+    expect(() => game.move('ann', move as never)).toThrow(
       /^(You cannot play that card|Choose a suit|move must not contain)/,
     )
   })

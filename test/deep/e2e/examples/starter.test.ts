@@ -1,12 +1,13 @@
 import { expect, it } from '@jest/globals'
 import { userId } from '#src/backend/schemas/session.ts'
+import type { Rules } from '#src/backend/index.ts'
 import { startMatch } from '#src/testing/index.ts'
 
 type State = { seats: string[]; board: (number | null)[][] }
 
 const RULES = new URL('../../../../template/rules.ts', import.meta.url)
 
-const startAlone = () => startMatch<State>(RULES, { players: ['ann'], seed: 1 })
+const startAlone = () => startMatch<Rules<State>>(RULES, { players: ['ann'], seed: 1 })
 
 // Each string is a column from the bottom up, with Ann's and the computer's discs.
 it.each([

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
+import type { Rules } from '#src/backend/index.ts'
 import { startMatch } from '#src/testing/index.ts'
 import { ROOT } from '#support/project-files.ts'
 import { callCli } from '#support/cli.ts'
@@ -17,7 +18,10 @@ const runNode = (...args: string[]) =>
   spawnSync(process.execPath, args, { cwd: project.folder, encoding: 'utf8' })
 
 async function start() {
-  const match = await startMatch<{ seats: [string, string] }>(rules, { players: ['ann', 'bob'], async: true })
+  const match = await startMatch<Rules<{ seats: [string, string] }>>(rules, {
+    players: ['ann', 'bob'],
+    async: true,
+  })
   const [first, second] = match.state.seats
   return { match, first, second }
 }

@@ -10,6 +10,7 @@ import { bundleRules } from '#src/backend/rules-vm/bundle-rules.ts'
 import { startMatch } from '#src/testing/index.ts'
 import { eventually } from '#support/eventually.ts'
 import { followGuide } from '#support/guide-project.ts'
+import { readProjectFile } from '#support/project-files.ts'
 import { playAlone, useProjects } from './project.ts'
 
 const ROOT = join(import.meta.dirname, '../../../..')
@@ -42,29 +43,51 @@ export const view = ({ scores }) => ({ scores })`
 const writeProject = useProjects()
 const start = (source: string, ...players: string[]) => startMatch(writeProject(source), { players })
 
+function checkTypes(sources: string[], overrides = {}) {
+  const files = sources.map((source) => writeProject(source))
+  const config = join(dirname(files[0] ?? ''), 'tsconfig.json')
+  const compilerOptions = {
+    strict: true,
+    noUncheckedIndexedAccess: true,
+    exactOptionalPropertyTypes: true,
+    noEmit: true,
+    module: 'preserve',
+    lib: ['es2022'],
+    types: [join(ROOT, 'node_modules/vite/client.d.ts')],
+    skipLibCheck: true,
+    // The package's entry point would make the compiler check the whole backend.
+    paths: { gamemesh: [join(ROOT, 'src/backend/matches/rules/rules.ts')] },
+    ...overrides,
+  }
+  writeFileSync(config, JSON.stringify({ compilerOptions, files }))
+
+  const compiler = join(ROOT, 'node_modules/typescript/bin/tsc')
+  return spawnSync(process.execPath, [compiler, '-p', config], { encoding: 'utf8' })
+}
+
 describe('the recipes', () => {
   it('[RULES-810] have no type errors', () => {
-    const files = [...codeBlocks('ts'), SECOND_DEPLOY, PHASES].map((source) => writeProject(source))
-    const config = join(dirname(files[0] ?? ''), 'tsconfig.json')
-    const compilerOptions = {
-      strict: true,
-      noUncheckedIndexedAccess: true,
-      exactOptionalPropertyTypes: true,
-      noEmit: true,
-      module: 'preserve',
-      lib: ['es2022'],
-      types: [join(ROOT, 'node_modules/vite/client.d.ts')],
-      skipLibCheck: true,
-      // The package's entry point would make the compiler check the whole backend.
-      paths: { gamemesh: [join(ROOT, 'src/backend/matches/rules/rules.ts')] },
-    }
-    writeFileSync(config, JSON.stringify({ compilerOptions, files }))
+    expect(checkTypes([...codeBlocks('ts'), SECOND_DEPLOY, PHASES])).toMatchObject({ stdout: '', status: 0 })
+  })
 
-    const compiler = join(ROOT, 'node_modules/typescript/bin/tsc')
-    expect(spawnSync(process.execPath, [compiler, '-p', config], { encoding: 'utf8' })).toMatchObject({
-      stdout: '',
-      status: 0,
-    })
+  it('[RULES-1822] and the other typed rules do not compile with a misspelled field in any outcome', () => {
+    const guides = ['log', 'computer-players'].map(
+      (name) =>
+        /^```ts title="rules.ts"\n(.*?)^```/ms.exec(readProjectFile(`docs/build/${name}.md`))?.[1] ?? '',
+    )
+    const modules = ['template/rules.ts', 'examples/ratings/rules.ts'].map((path) => readProjectFile(path))
+    const typos: string[] = []
+    const sources = [...codeBlocks('ts'), PHASES, ...guides, ...modules].map((source) =>
+      source.replaceAll(/(?<=(?:return |=> \()\{)(?=\s+state\b)/g, () => {
+        typos.push(`typo${typos.length}`)
+        return `${typos.at(-1)}: 1,`
+      }),
+    )
+
+    // The starter does not use this option, whose errors would hide a typo in the same object.
+    const { stdout } = checkTypes(sources, { noUncheckedIndexedAccess: false })
+    expect(typos.length).toBeGreaterThan(sources.length)
+    expect(typos.filter((typo) => !stdout.includes(`'${typo}' does not exist`))).toEqual([])
   })
 })
 

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from '@jest/globals'
-import type { RulesEvent, RulesPlayer } from '#src/backend/index.ts'
+import type { Rules, RulesEvent, RulesPlayer } from '#src/backend/index.ts'
 import { type MatchOptions, RulesBugError, startMatch } from '#src/testing/index.ts'
 import { loadTestRules, type TestRules } from '#src/testing/load-rules.ts'
 import { TestMatch } from '#src/testing/test-match.ts'
@@ -25,7 +25,7 @@ describe('gamemesh/testing', () => {
     path = writeProject(SOURCE)
   })
   const start = (options?: Partial<MatchOptions>) =>
-    startMatch<Log, object, Log>(path, { players: ['ann', 'bob'], ...options })
+    startMatch<Rules<Log, object, Log>>(path, { players: ['ann', 'bob'], ...options })
 
   it('[LOBBY-750] passes settings, profiles and readiness', async () => {
     const bob = { userId: 'bob', profile: { name: 'Bob' }, ready: false }
