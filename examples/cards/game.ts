@@ -194,9 +194,11 @@ nameInput.maxLength = MAX_NAME_LENGTH
 nameInput.onchange = changeName
 
 const showRegion = () => (element('connection').textContent = `Region: ${session.region}`)
-session.on('connection', ({ status }) =>
-  status === 'live' ? showRegion() : (element('connection').textContent = 'Reconnecting…'),
-)
+session.on('connection', ({ status }) => {
+  document.body.dataset['connection'] = status
+  if (status === 'live') showRegion()
+  else element('connection').textContent = 'Reconnecting…'
+})
 session.on('moved', showRegion)
 session.on('ended', () => showError(new Error('The session has ended. Reload the page.')))
 session.on('match', run)

@@ -258,6 +258,8 @@ namespace Gamemesh
         /// The match time, which the rules know as <c>nowMs</c>. Use it for countdowns instead of
         /// the device's clock. It stands still during an outage and after the match ends, and a
         /// correction can move it backward. It is null in a lobby and in a match without rules.
+        /// A client without a connection cannot learn of an outage, so stop or hide a countdown
+        /// while it reconnects.
         /// </summary>
         public long? NowMs => Clock.NowMs();
 

@@ -60,6 +60,18 @@ async function recordFlights(page: Page, reducedMotion: 'reduce' | 'no-preferenc
   return () => page.evaluate<string[]>('flights')
 }
 
+/** Records whether the countdown is visible with each connection label, because a reconnect can be too short to poll. */
+async function recordCountdown(page: Page) {
+  await page.evaluate(`{
+    const label = document.getElementById('connection')
+    window.showsCountdown = {}
+    new MutationObserver(() => {
+      showsCountdown[label.textContent] = document.getElementById('timer').checkVisibility({ visibilityProperty: true })
+    }).observe(label, { childList: true })
+  }`)
+  return () => page.evaluate<Record<string, boolean>>('showsCountdown')
+}
+
 interface Screen {
   readonly status: string
   readonly hand: string[]
@@ -108,7 +120,7 @@ async function playCardOrDraw(page: Page): Promise<void> {
   if (isEight) await page.getByRole('dialog').getByRole('button', { name: 'Hearts' }).click()
 }
 
-it('[GAME-3, GAME-4] four browsers finish a game despite a killed region, a frozen page, timeouts and a replacement, and no hand leaks', async () => {
+it('[GAME-3, GAME-4, GAME-1825] four browsers finish a game despite a killed region, a frozen page, timeouts and a replacement, and no hand leaks', async () => {
   const ann = await newPage()
   const received = record(ann)
   await openAs(ann, 'Ann', `${main.url}/cards?region=eu`)
@@ -155,8 +167,11 @@ it('[GAME-3, GAME-4] four browsers finish a game despite a killed region, a froz
   const debug = await cat.context().newCDPSession(cat)
   await debug.send('Debugger.enable')
   await debug.send('Debugger.pause')
+  const showsCountdown = await recordCountdown(ann)
   await eu.kill()
   await ann.getByText('Region: us').waitFor()
+  await ann.locator('#timer').waitFor()
+  expect(await showsCountdown()).toMatchObject({ 'Reconnecting…': false })
   await debug.send('Debugger.resume')
   await drawRound()
   for (const page of [...pages, dee]) await page.getByText('Region: us').waitFor()

@@ -89,7 +89,7 @@ describe('npm start', () => {
 
   afterAll(async () => server[Symbol.asyncDispose]())
 
-  it('[GAME-1] two guests finish a match although a page reloads and the server restarts, and then play again', async () => {
+  it('[GAME-1, GAME-1825] two guests finish a match although a page reloads and the server restarts, and then play again', async () => {
     const [desktop, phone] = [await newPage(), await newPage(PHONE)]
     await phone.addInitScript(DELETE_NEWER_APIS)
     await desktop.goto(url)
@@ -110,8 +110,10 @@ describe('npm start', () => {
 
     await server[Symbol.asyncDispose]()
     await phone.getByText('Reconnecting…').waitFor()
+    expect(await phone.getByRole('timer').isVisible()).toBe(false)
     server = await start()
     await phone.getByText('Online').waitFor()
+    await phone.getByRole('timer').waitFor()
 
     await playRound()
     await status(winner, 'Your turn')
