@@ -1,8 +1,6 @@
 import { GamemeshError } from '@gamemesh/client'
 import { formatTime } from './format-time.ts'
 
-const INCOMPLETE_LINK = 'It looks like the link is incomplete. Ask your friend for a new one.'
-
 /** What to show for each error code. */
 export type Messages = Record<string, string>
 
@@ -11,9 +9,8 @@ const MESSAGES: Messages = {
   lobby_full: 'Someone else has already accepted this invitation.',
   lobby_closed: 'This invitation is no longer open. Ask your friend for a new one.',
   match_not_found: 'This game no longer exists, or the link is incomplete.',
-  // These two mean a malformed lobby code or match ID, which the page takes from a link.
-  invalid_request: INCOMPLETE_LINK,
-  invalid_argument: INCOMPLETE_LINK,
+  // This means a malformed match ID, which the page takes from a link.
+  invalid_argument: 'It looks like the link is incomplete. Ask your friend for a new one.',
   ticket_open: 'Finish your live game first.',
   too_many_matches:
     'You have too many games. Make your first move in a new one, cancel one whose opponent has not started for an hour, or finish one.',
