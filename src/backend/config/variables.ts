@@ -126,7 +126,7 @@ const common = {
   }),
   GAME_DIR: str({
     default: undefined,
-    desc: 'Folder with your built browser game, which the server serves at `/` without authentication. The console stays available at `/console`. Default: `/` shows the console',
+    desc: 'Folder with your built browser game, which the server serves at `/` without authentication. Routes of the page, such as `/room/ABCD`, return its `index.html`. The console stays available at `/console`. Default: `/` shows the console',
   }),
   MATCH_QUEUES: str({
     default: undefined,

@@ -64,14 +64,24 @@ export function notFound(detail: string): RequestHandler {
 /**
  * Replaces Express's default final handler, which responds with HTML. A final handler always runs last, even if more
  * routes are added afterward. `app.use(notFound(detail), onError)` does not guarantee that order.
+ *
+ * `fallback` can respond to a request that no route has handled, before that request gets a 404.
  */
-export function setFinalHandler(app: Express, detail: string, onError: ErrorRequestHandler): void {
+export function setFinalHandler(
+  app: Express,
+  detail: string,
+  onError: ErrorRequestHandler,
+  fallback?: Router,
+): void {
   const dispatcher = app as unknown as { handle(req: Request, res: Response, done: NextFunction): void }
   const handle = dispatcher.handle.bind(app)
-  dispatcher.handle = (req, res) =>
-    handle(req, res, (error?: unknown) => {
+  dispatcher.handle = (req, res) => {
+    const fail = (error?: unknown) =>
       void onError(error ?? new RequestRejectedError('not_found', detail), req, res, () => {})
-    })
+    handle(req, res, (error?: unknown) =>
+      error || !fallback || res.headersSent ? fail(error) : fallback(req, res, fail),
+    )
+  }
 }
 
 /** Like `res.json`, but the body can contain `SerializedJson`. */

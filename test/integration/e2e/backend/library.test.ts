@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import express, { type ErrorRequestHandler } from 'express'
 import request from 'supertest'
@@ -136,4 +137,16 @@ describe('the lifecycle', () => {
     expect(load).toThrow(ConfigError)
     expect(load).toThrow(/PORT[^]*LOG_LEVEL/)
   })
+})
+
+it('[OPS-1810] a server returns the page for the page’s routes, but not for custom routes or the API', async () => {
+  const GAME_DIR = join(import.meta.dirname, '../../../../template')
+  const { app } = await servers.createServer(
+    { GAME_DIR },
+    { routes: (target) => target.get('/shop', (_req, res) => res.send('shop')) },
+  )
+
+  await request(app).get('/room/ABCD').expect(200, /<html/)
+  await request(app).get('/shop').expect(200, 'shop')
+  await request(app).get('/api/typo').expect(404)
 })

@@ -18,6 +18,7 @@ for (const file of [
   'dist/index.html',
   'dist/assets/game.js',
   'dist/health',
+  'dist/credits.html',
   'dist/.env',
 ])
   writeFileSync(join(project, file), `the file ${file}`)
@@ -54,7 +55,7 @@ describe('a server with GAME_DIR', () => {
     expect((await get(app, '/health')).body).toHaveProperty('status')
   })
 
-  it.each(['/.env', '/..%2frules.ts', '/assets/', '/%00', `/${'a'.repeat(300)}`])(
+  it.each(['/.env', '/..%2frules.ts', '/assets/', '/%00.js', `/${'a'.repeat(300)}.js`])(
     '[OPS-600] responds with 404 to %s',
     async (path) => {
       expect((await get(app, path)).body).toMatchObject({ status: 404, code: 'not_found' })
@@ -69,13 +70,64 @@ describe('a server with GAME_DIR', () => {
   })
 })
 
+describe('a page’s own routes', () => {
+  const { app } = newMain({ gameDir })
+  app.get('/shop', (_req, res) => void res.send('the shop'))
+  app.get('/broken', () => Promise.reject(new RequestRejectedError('not_found', 'No such item.')))
+
+  it.each([
+    ['/tv', 'index'],
+    ['/room/ABCD?name=a.b', 'index'],
+    ['/games/', 'index'],
+    ['/%00', 'index'],
+    ['/credits', 'credits'],
+  ])('[OPS-1810] %s gets %s.html', async (path, page) => {
+    expect(await get(app, path)).toMatchObject({
+      status: 200,
+      text: `the file dist/${page}.html`,
+      headers: { 'cache-control': 'no-cache' },
+    })
+  })
+
+  it.each([
+    '/game/a/b/c/d',
+    '/api',
+    '/api/typo',
+    '/ready/',
+    '/assets/old',
+    '/room/logo.png',
+    '/.git/HEAD',
+    '/broken',
+  ])('[OPS-1810] %s gets a 404, even in a browser', async (path) => {
+    await request(app)
+      .get(path)
+      .accept('text/html')
+      .expect(404, /not_found/)
+  })
+
+  it('[OPS-1810] a write or a request for JSON gets a 404', async () => {
+    await request(app).post('/tv').expect(404)
+    await request(app).get('/tv').accept('application/json').expect(404)
+  })
+
+  it('[OPS-1810] the studio’s route takes precedence', async () => {
+    await request(app).get('/shop').expect(200, 'the shop')
+  })
+
+  it('a folder without index.html has none', async () => {
+    await request(newMain({ gameDir: join(gameDir, 'assets') }).app)
+      .get('/tv')
+      .expect(404, /no route matches/)
+  })
+})
+
 describe('an overloaded server', () => {
   const { appDeps } = newMain({ gameDir })
   const lowPriorityMiddleware = () => Promise.reject(new RequestRejectedError('overloaded', 'Try again.'))
   Object.assign(appDeps.loadShedder, { lowPriorityMiddleware })
   const app = createApp(appDeps).get('/shop', (_req, res) => void res.json({}))
 
-  it.each(['/', '/%69ndex.html', '/assets/game.js', '/docs/swagger-ui-bundle.js', '/openapi.json'])(
+  it.each(['/', '/tv', '/%69ndex.html', '/assets/game.js', '/docs/swagger-ui-bundle.js', '/openapi.json'])(
     'sheds a download of %s',
     async (path) => {
       expect((await get(app, path)).body).toMatchObject({ status: 503, code: 'overloaded' })
