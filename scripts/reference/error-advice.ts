@@ -72,8 +72,8 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Check the ID.',
   ],
   lobby_not_found: [
-    'No lobby has this code in this queue and pool.',
-    'Check the code, the queue and the pool.',
+    'The code is malformed, or no lobby has it in this queue and pool.',
+    'Show the message, and let the player enter the code again. If the code is right, check the `queue` and `pool` that your game sends.',
   ],
   key_not_found: [
     'The [mesh node](../gossip/mesh.md) has no such key.',
@@ -147,7 +147,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Show the new settings, and let the player confirm again.',
   ],
   not_enough_players: [
-    "The lobby, or the match before a rematch, has fewer members than the queue's [`min_players`](queues.md#min_players).",
+    "The lobby, or the match before a rematch, has fewer members than the queue's [`min_players`](queues.md#min_players), or a rematch must still [wait for the other players](../build/lobbies.md#start-without-everyone).",
     'Wait for more players before you start the lobby. Instead of a rematch, find a new match.',
   ],
   superseded: ['The match has ended, or has moved to another game server.', 'Stop this game server.'],

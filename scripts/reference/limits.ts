@@ -20,6 +20,7 @@ import * as asyncMatch from '../../src/backend/matches/async/async-match.ts'
 import { MAX_FAILOVERS, MAX_FAILURES } from '../../src/backend/matches/hosting/epochs.ts'
 import { UPDATE_BURST, UPDATE_INTERVAL_MS } from '../../src/backend/matches/lobbies/lobby-update.ts'
 import { MAX_JOINS_PER_PLAYER } from '../../src/backend/matches/lobbies/lobby.ts'
+import { REMATCH_WAIT_MS } from '../../src/backend/matches/lobbies/rematch.ts'
 import { ASYNC_POLICY, LIVE_POLICY } from '../../src/backend/matches/policy.ts'
 import { MAX_EVENT_LOG_BYTES, MAX_LOG_BYTES } from '../../src/backend/matches/log/match-log.ts'
 import * as match from '../../src/backend/matches/match-config.ts'
@@ -229,6 +230,11 @@ const SUBJECTS: readonly Subject[] = [
         'Time to start the rematch of a live match',
         `${time(LIVE_POLICY.lobbyMs)} after the end`,
         problem('lobby_closed'),
+      ],
+      [
+        'Wait before a live rematch can start without everyone',
+        `${time(REMATCH_WAIT_MS)} after the first offer`,
+        problem('not_enough_players'),
       ],
       [
         'Joins of one match, including backfill',

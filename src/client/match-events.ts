@@ -56,7 +56,7 @@ export interface MatchEvents<Game extends GameTypes = GameTypes> {
   }
   /**
    * After the end, other players have offered a rematch or withdrawn. `userIds` lists those who are waiting, and is
-   * empty if all of them have withdrawn. Call `rematch()` to accept.
+   * empty if all of them have withdrawn or the rematch has started. Call `rematch()` to accept.
    */
   rematch: { readonly userIds: readonly string[] }
 }

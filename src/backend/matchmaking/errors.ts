@@ -15,7 +15,7 @@ export class TicketRejectedError extends MatchRejectedError {
 export class CooldownError extends MatchRejectedError {
   override readonly retryAfterSeconds: number
 
-  constructor(seconds: number, reason = 'The player left a match early or was matched too often.') {
+  constructor(seconds: number, reason = 'You left a match early or joined matches too often.') {
     super('cooldown', `${reason} Try again in ${seconds} s.`)
     this.retryAfterSeconds = seconds
   }

@@ -8,6 +8,7 @@ import { createCode, lobbyMatchId } from '../matches/lobbies/codes.ts'
 import { admit, checkLobby, checkPlayerCount, createLobby } from '../matches/lobbies/lobby.ts'
 import {
   checkInvitation,
+  checkRematchWait,
   createRematchLobby,
   hasEveryoneAccepted,
   type Invitation,
@@ -187,9 +188,8 @@ export class LobbyService {
         'match_not_running',
         `The queue "${match.queue}" is not in this server's MATCH_QUEUES file.`,
       )
-    if (match.lobby.rematch && !hasEveryoneAccepted(match))
-      throw new MatchRejectedError('not_enough_players', 'A rematch starts when everyone has accepted.')
     checkPlayerCount(match, queue)
+    checkRematchWait(match, this.#deps.runtime.wallNowMs())
     return queue
   }
 

@@ -157,7 +157,7 @@ function nextTicket(current: TicketState | undefined, command: TicketCommand, no
   if (current && isOpen(current))
     throw new TicketRejectedError(
       'ticket_open',
-      'The player already has an open ticket. Cancel the ticket or leave its match first.',
+      'You are already in a match or a queue. Leave it first.',
       current,
     )
   // A new row's versions count from the current time in microseconds. This keeps the new row from reusing the version

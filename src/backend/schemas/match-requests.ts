@@ -1,7 +1,6 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
-import { parseCode } from '../matches/lobbies/codes.ts'
 import {
   MAX_MATCH_PLAYERS,
   MAX_MOVE_BYTES,
@@ -73,13 +72,10 @@ export const ticketRequest = z
         'A queue in the MATCH_QUEUES file. It is required unless `lobby` is a code or `rematch_of` is set.',
       example: 'duel',
     }),
-    lobby: name
-      .transform((value) => (value === 'new' ? value : (parseCode(value) ?? '')))
-      .refine((value) => value !== '', 'must be "new" or a code of eight characters, such as K7Q2-9XMA')
-      .optional()
-      .meta({
-        description: '`new` creates a lobby, and a code joins one. Case and hyphens are ignored in a code.',
-      }),
+    // Players type the code, so the route reports a malformed one like any other wrong code.
+    lobby: z.string('must be a string').optional().meta({
+      description: '`new` creates a lobby, and a code joins one. Case and hyphens are ignored in a code.',
+    }),
     rematch_of: sessionIdInput.optional().meta({
       description:
         'The ID of an ended match. The ticket offers or accepts its rematch, with the same queue, pool, team and profile. `skill` and `data` also carry over, unless a game server or an operator sets them.',

@@ -102,7 +102,7 @@ export const matchResponse = z
       .meta({ format: 'uuid', description: 'In a rematch, the ID of the previous match.' }),
     rematch_accepted: z.array(userId).optional().meta({
       description:
-        'The players who have accepted a rematch. An ended match has this field from the first offer until 30 minutes after its end, or 14 days if it is asynchronous, and the rematch has it until it starts.',
+        'The players who have accepted a rematch. An ended match has this field from the first offer until 30 minutes after its end, or 14 days if it is asynchronous, and the rematch has it until it starts. It is empty once a live rematch has started.',
     }),
     backfill: z
       .boolean()

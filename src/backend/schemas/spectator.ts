@@ -36,7 +36,7 @@ export const spectatedMatchResponse = matchResponse
     rematch_id: z.string().optional().meta({
       format: 'uuid',
       description:
-        'The ID of the rematch, once a player has offered one. The rematch is a lobby until everyone accepts.',
+        'The ID of the rematch, once a player has offered one. The rematch is a lobby until it starts.',
     }),
   })
   .meta({ id: 'SpectatedMatch' })

@@ -1,5 +1,7 @@
 // Tickets, matches and lobbies.
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
+import { REMATCH_WAIT_MS } from '#src/backend/matches/lobbies/rematch.ts'
 import { CHUNKS_PER_PAGE } from '#src/backend/matches/log/log-chunks.ts'
 import type { AllocationRequest } from '#src/backend/matches/ports.ts'
 import type { Match } from '#src/client/index.ts'
@@ -689,6 +691,36 @@ scenario(
     // Only `away` changes here, because the friend is not the host.
     friend.disconnect()
     await expectRoster({ away: [friend.userId] })
+  },
+)
+
+scenario(
+  '[LOBBY-1800, LOBBY-1804] Rematch: the others start without the player',
+  async ({ cleanup, join }) => {
+    const player = await join(cluster.url)
+    const [host, friend] = [await cluster.startOpponent(cleanup), await cluster.startOpponent(cleanup)]
+    const first = await host.createLobby('party')
+    const friendsMatch = await friend.joinLobby(first.code ?? '')
+    await player.call('join_lobby', { code: first.code })
+    await first.start()
+    await player.call('end')
+    const offerFrom = (count: number) =>
+      player.event(
+        'rematch',
+        ({ match_id, user_ids }) => match_id === first.id && (user_ids as string[]).length === count,
+      )
+
+    await player.call('rematch')
+    await player.call('leave')
+    const second = await first.rematch()
+    await friendsMatch.rematch()
+    await offerFrom(2)
+
+    await sleep(REMATCH_WAIT_MS)
+    await second.start()
+    expect(second.teams.flat()).toEqual([host.userId, friend.userId])
+    await offerFrom(0)
+    await expectFailure(player.call('rematch'), 'lobby_closed')
   },
 )
 

@@ -547,7 +547,10 @@ namespace Gamemesh.Internal
         private void ApplyRematchOffer(GameMatch match, MatchSnapshot snapshot)
         {
             match.ApplyRematchOffer(snapshot.RematchAccepted);
-            if (snapshot.HasStarted)
+
+            // A rematch that starts after the player has withdrawn ends the offer on the previous
+            // match.
+            if (snapshot.HasStarted && snapshot.HasPlayer(_userId))
             {
                 _played = match;
             }

@@ -317,7 +317,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       ...MATCH_RESPONSES,
       ...BODY_ERRORS,
       409: problemResponse(
-        'The lobby has fewer than `min_players` (`not_enough_players`), or has ended (`lobby_closed`).',
+        'The lobby has fewer than `min_players` or is a rematch that must still wait for the others (`not_enough_players`), or it has ended (`lobby_closed`).',
       ),
       ...RULES_ERRORS,
       429: retryableResponse('The host exceeded the rate limit, or started too many matches (`cooldown`).'),

@@ -8,6 +8,7 @@ import { logQuietly } from '../../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 import type { RateLimiter } from '../../auth/rate-limiter.ts'
 import type { LobbyService } from '../../matchmaking/lobby-service.ts'
+import { parseCode } from '../../matches/lobbies/codes.ts'
 import { lobbyNotFound } from '../../matches/lobbies/lobby.ts'
 import type { Invitation } from '../../matches/lobbies/rematch.ts'
 import type { Queue, Queues } from '../../matchmaking/queue.ts'
@@ -63,10 +64,12 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
         body = rematchBody(body, invitation)
         isProfileLocked = invitation.member.isProfileLocked
       } else if (body.lobby !== undefined && body.lobby !== 'new' && queues.size > 0) {
+        const code = parseCode(body.lobby)
+        if (!code) throw lobbyNotFound()
         middleware.charge(caller, JOIN_COST - 1)
-        const { queue, pool } = await lobbies.find(body.lobby, context)
+        const { queue, pool } = await lobbies.find(code, context)
         if ((body.queue ?? queue) !== queue || (body.pool || pool) !== pool) throw lobbyNotFound()
-        body = { ...body, queue, pool }
+        body = { ...body, lobby: code, queue, pool }
       }
 
       const queue = findQueue(queues, body.queue)

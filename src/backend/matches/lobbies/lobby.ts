@@ -1,7 +1,7 @@
 import { MatchRejectedError } from '../errors.ts'
 import { draftMatch, openLobby } from '../life-cycle.ts'
 import type { MatchConfig } from '../match-config.ts'
-import { acceptsBackfill, type LobbyMatch, type Match, type Member } from '../match.ts'
+import { acceptsBackfill, isActive, type LobbyMatch, type Match, type Member } from '../match.ts'
 import { policyOf } from '../policy.ts'
 import { currentMembers, findTeam, formerTeam, isBanned, isCurrentMember, MAX_MEMBERS } from '../roster.ts'
 
@@ -30,24 +30,27 @@ export function checkLobby(match: Match | undefined): Match {
 }
 
 export function lobbyNotFound(): MatchRejectedError {
-  return new MatchRejectedError(
-    'lobby_not_found',
-    'No lobby has this code. Check the code, the queue and the pool.',
-  )
+  return new MatchRejectedError('lobby_not_found', 'No lobby has this code. Check it and try again.')
 }
 
-/** Returns the team that the player would join, or throws the reason why the player cannot join. */
+export function rematchStarted(): MatchRejectedError {
+  return new MatchRejectedError('lobby_closed', 'The rematch has already started.')
+}
+
+/** Returns the team that the player would join, or throws the reason why not. Games show these messages to players. */
 export function admit(match: Match, userId: string, requestedTeam: number | undefined): number {
   if (match.status !== 'lobby' && !acceptsBackfill(match))
-    throw new MatchRejectedError('lobby_closed', 'The match has already started or ended.')
+    throw match.lobby?.rematch && isActive(match)
+      ? rematchStarted()
+      : new MatchRejectedError('lobby_closed', 'The match has already started or ended.')
   if (isCurrentMember(match, userId))
-    throw new MatchRejectedError('already_matched', 'The player already has a seat in this match.')
+    throw new MatchRejectedError('already_matched', 'You already have a seat in this match.')
 
   // A pool has no other lobby, so even a player who was removed can rejoin.
   const seats = match.lobby?.isPublic ? [] : match.members.filter((member) => member.userId === userId)
   const earlier = seats.at(-1)
   if (earlier && isBanned(earlier))
-    throw new MatchRejectedError('lobby_closed', 'The player was removed from this match and cannot rejoin.')
+    throw new MatchRejectedError('lobby_closed', 'You were removed from this match and cannot rejoin.')
   if (match.members.length >= MAX_MEMBERS || seats.length >= MAX_JOINS_PER_PLAYER)
     throw new MatchRejectedError(
       'lobby_closed',

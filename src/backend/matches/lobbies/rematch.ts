@@ -14,10 +14,12 @@ import {
 } from '../match.ts'
 import { policyOf } from '../policy.ts'
 import { currentMembers, findMember, isCurrentMember } from '../roster.ts'
-import { checkPlayerCount } from './lobby.ts'
+import { checkPlayerCount, rematchStarted } from './lobby.ts'
 
 /** Differs from the namespace of codes, so that no code leads to a rematch. */
 const MATCH_ID_NAMESPACE = 'b3a9e6d4-51c7-4f28-8e0a-7d46c1f92b85'
+/** After the first offer, the other players have this long to accept before the host can start without them. */
+export const REMATCH_WAIT_MS = 15_000
 
 /** An ended match, and the seat that a player had in it. */
 export interface Invitation {
@@ -36,6 +38,8 @@ export function checkInvitation(row: Match | undefined, matchId: string, userId:
   checkStarted(match)
 
   const member = findMember(match, userId)
+  // A player who withdrew and reloaded has only the rematch's lobby, so a client sends that ID to accept again.
+  if (match.lobby?.rematch && member?.departure?.isFromLobby) throw rematchStarted()
   if (!member || member.departure)
     throw new MatchRejectedError('forbidden', 'A player who left or was removed cannot join the rematch.')
   if (match.status !== 'ended')
@@ -65,18 +69,36 @@ export function hasEveryoneAccepted(match: Match): boolean {
   return currentMembers(match).length === match.lobby?.rematch?.playerCount
 }
 
+/** Throws if the lobby is a rematch that must still wait for the players who have not accepted. */
+export function checkRematchWait(match: LobbyMatch, nowMs: number): void {
+  if (!match.lobby.rematch || hasEveryoneAccepted(match)) return
+  if (match.isAsync)
+    throw new MatchRejectedError('not_enough_players', 'A rematch starts when everyone has accepted.')
+
+  // Members who withdrew stay listed, so nobody can restart the wait by withdrawing.
+  const firstOfferAtMs = match.members[0]?.joinedAtMs ?? nowMs
+  const seconds = Math.ceil((firstOfferAtMs + REMATCH_WAIT_MS - nowMs) / 1_000)
+  if (seconds > 0)
+    throw new MatchRejectedError(
+      'not_enough_players',
+      `Some players have not accepted yet. You can start without them in ${seconds} ${seconds === 1 ? 'second' : 'seconds'}.`,
+    )
+}
+
 /** Players accept the terms of the ended match, so the host must not be able to change them. */
 export function checkNotRematch(match: Match, action: string): void {
   if (match.lobby?.rematch) throw new MatchRejectedError('forbidden', `You cannot ${action} in a rematch.`)
 }
 
-/** Returns who is waiting in a rematch's lobby. The revision counts its joins, its departures and its end. */
+/** Returns who is waiting in a rematch's lobby. The revision counts its joins, its departures and its closing. */
 export function offerOf(lobby: Match): RematchOffer {
   const accepted = currentMembers(lobby)
   const departures = lobby.members.length - accepted.length
   const revision = lobby.members.length + departures
 
-  if (!isActive(lobby)) return { userIds: [], revision: revision + 1 }
+  // A live rematch can start without some players, who must then stop seeing the offer.
+  const isClosed = !isActive(lobby) || (hasStarted(lobby) && !lobby.isAsync)
+  if (isClosed) return { userIds: [], revision: revision + 1 }
   return { userIds: accepted.map(({ userId }) => userId), revision }
 }
 

@@ -76,3 +76,12 @@ it('[LOBBY-864] a new client finds the ended match, and accepts its rematch', as
   await next(ended, 'rematch', ({ userIds }) => userIds.includes(friend.userId))
   expect(await ended.rematch()).toMatchObject({ id: rematch.id, status: 'running' })
 })
+
+it('[LOBBY-1805] a malformed code and an unknown code get the same message for the player', async () => {
+  const session = await start()
+  for (const code of ['0000-0000', 'K7Q2', '', 'rematch', 'ÜÜÜÜ-ÜÜÜÜ', 'a pasted invitation '.repeat(10)])
+    await expect(session.joinLobby(code)).rejects.toMatchObject({
+      code: 'lobby_not_found',
+      message: 'No lobby has this code. Check it and try again.',
+    })
+})

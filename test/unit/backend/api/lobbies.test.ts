@@ -39,7 +39,7 @@ describe('a lobby', () => {
   )
 
   it.each([
-    [400, { lobby: 'short' }],
+    [404, { lobby: 'short' }],
     [400, { lobby: 'new' }],
     [400, { queue: 'duel', team: 0 }],
     [400, { queue: 'duel', lobby: 'new', team: 2 }],

@@ -68,7 +68,7 @@ it('[LOBBY-761] a stranger who knows the match IDs cannot open or join a rematch
   const { send, store, rematch } = await finishMatch()
   const write = jest.spyOn(store, 'compareAndSet')
   await send(MALLORY, ticketOf('mallory'), rematch).expect(404, /match_not_found/)
-  await send(MALLORY, ticketOf('mallory'), { queue: 'duel', lobby: 'rematch' }).expect(400)
+  await send(MALLORY, ticketOf('mallory'), { queue: 'duel', lobby: 'rematch' }).expect(404)
   expect(write).not.toHaveBeenCalled()
 
   const { match } = (await send(ALICE, ticketOf('alice'), rematch).expect(201)).body

@@ -1,6 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import { rematchId } from '#src/backend/matches/lobbies/rematch.ts'
-import { findMember } from '#src/backend/matches/roster.ts'
+import { findMember, participants } from '#src/backend/matches/roster.ts'
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import type { TicketRequest } from '#src/backend/matchmaking/ticket.ts'
 import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
@@ -78,7 +78,7 @@ describe('a rematch', () => {
     expect((await next.get()).stateJson).toBe('{"previousSummary":"1-0"}')
   })
 
-  it('[LOBBY-761] is only for those who stayed, and needs all of them', async () => {
+  it('[LOBBY-761] is only for those who stayed, and waits for all of them', async () => {
     const { match, rematch, next } = await startMatch({ teams: 4, minPlayers: 2 }, ['ann', 'bob', 'cy', 'di'])
     await expect(rematch('ann')).rejects.toMatchObject({ code: 'ticket_open' })
     await match.leave('di')
@@ -185,6 +185,129 @@ describe('a rematch', () => {
       expect((await matchOf(rematchOf).get()).status).toBe('running')
       await matchOf(rematchOf).end(OPERATOR, null)
     }
+  })
+})
+
+describe('a rematch that not everyone accepts', () => {
+  const TOO_FEW = { code: 'not_enough_players' }
+  const TOO_LATE = { code: 'lobby_closed', message: 'The rematch has already started.' }
+
+  /** Ann and Bob have waited long enough for Cy. */
+  async function waitForCy(queue: Partial<Queue> = {}) {
+    const cluster = await finishMatch({ ...TRIO, ...queue }, ['ann', 'bob', 'cy'])
+    await cluster.rematch('ann')
+    await cluster.rematch('bob')
+    await cluster.advance(15_000)
+    return cluster
+  }
+
+  it('[LOBBY-1800] can be started by its host 15 seconds after the first offer', async () => {
+    const { rematch, next, advance } = await finishMatch(TRIO, ['ann', 'bob', 'cy'])
+    await advance(MINUTE_MS)
+    await rematch('ann')
+    await advance(14_999)
+    await rematch('bob')
+    await expect(next.start('ann')).rejects.toMatchObject({
+      ...TOO_FEW,
+      message: expect.stringContaining('in 1 second.'),
+    })
+
+    await advance(1)
+    await expect(next.start('bob')).rejects.toMatchObject({ code: 'forbidden' })
+    expect(await next.start('ann')).toMatchObject({
+      status: 'running',
+      members: [{ userId: 'ann' }, { userId: 'bob' }],
+    })
+  })
+
+  it('[LOBBY-1800] still starts by itself when the last player accepts', async () => {
+    const { rematch } = await waitForCy()
+    expect((await rematch('cy')).match?.status).toBe('running')
+  })
+
+  it('[LOBBY-1801] does not count a player who has withdrawn', async () => {
+    const { next } = await waitForCy()
+    await next.leave('bob')
+    await expect(next.start('ann')).rejects.toThrow('at least 2 players')
+  })
+
+  it('[LOBBY-1801] cannot start with only one team', async () => {
+    const { match, rematch, next, advance } = await finishMatch({ teamSize: 2, minPlayers: 2 }, [
+      'ann',
+      'bob',
+      'cy',
+      'di',
+    ])
+    const teammates = (await match.get()).members.filter(({ team }) => team === 0)
+    for (const { userId } of teammates) await rematch(userId)
+    await advance(15_000)
+    await expect(next.start(teammates[0]?.userId ?? '')).rejects.toThrow('at least two teams')
+  })
+
+  it('[LOBBY-1801] leaves the opponent out if its host starts alone', async () => {
+    const { rematch, next, advance, put } = await finishMatch({ ...RULES, minPlayers: 1 })
+    await rematch('ann')
+    await rematch('bob', { dataJson: '"banned"' })
+    await next.leave('bob')
+    await advance(15_000)
+
+    expect(participants(await next.start('ann'))).toMatchObject([{ userId: 'ann' }])
+    await expect(rematch('bob', { rematchOf: next.matchId })).rejects.toMatchObject(TOO_LATE)
+    expect((await put('bob')).status).toBe('waiting')
+  })
+
+  it.each([
+    ['shared_state', {}],
+    ['rules', RULES],
+    ['game_server', { allocator: ALLOCATOR }],
+  ])('[LOBBY-1802] ends its offer and rejects a late player in %s mode', async (_mode, queue) => {
+    const { rematch, next, connect, advance } = await waitForCy(queue)
+    const cy = connect('cy')
+    await advance(1)
+    expect(cy.latest()).toMatchObject(waiting('ann', 'bob'))
+
+    await next.start('ann')
+    await advance(100)
+    expect(cy.latest()).toMatchObject(waiting())
+    await expect(rematch('cy')).rejects.toMatchObject(TOO_LATE)
+  })
+
+  it('[LOBBY-1802] rejects a player who loses the race with the start, and lets them queue', async () => {
+    const { rematch, next, beforeNextMatchWrite, advance, put, main, context } = await waitForCy()
+    beforeNextMatchWrite(() => main.appDeps.lobbies.start(next.matchId, player('ann'), context()))
+    await Promise.all([expect(rematch('cy')).rejects.toMatchObject(TOO_LATE), advance(1_000)])
+    expect((await put('cy')).status).toBe('waiting')
+  })
+
+  it('[LOBBY-1802] keeps its offer if the allocation fails', async () => {
+    const { next, connect, advance, faults } = await waitForCy({ allocator: ALLOCATOR })
+    const cy = connect('cy')
+    faults.allocate = async () => ({ kind: 'no_capacity', retryAfterMs: 0 })
+    await next.start('ann')
+    await advance(100)
+    expect(cy.latest()).toMatchObject(waiting('ann', 'bob'))
+  })
+
+  it('[LOBBY-1803] admits a late player, but no stranger, while backfill is open', async () => {
+    const { rematch, next, put, advance, main, context } = await waitForCy()
+    await next.start('ann')
+    await main.appDeps.matches.setBackfill(next.matchId, player('ann'), true, context())
+
+    await expect(rematch('eve')).rejects.toMatchObject({ code: 'match_not_found' })
+    await put('eve')
+    await advance(5_000)
+    expect((await rematch('cy')).match?.members.map(({ userId }) => userId)).toEqual(['ann', 'bob', 'cy'])
+  })
+
+  it('[LOBBY-1803] has its own rematch, which is only for those who played', async () => {
+    const { rematch, next } = await waitForCy()
+    await next.start('ann')
+    await next.end(OPERATOR, null)
+    const again = { rematchOf: next.matchId }
+
+    await rematch('ann', again)
+    await expect(rematch('cy', again)).rejects.toMatchObject({ code: 'match_not_found' })
+    expect((await rematch('bob', again)).match?.status).toBe('running')
   })
 })
 

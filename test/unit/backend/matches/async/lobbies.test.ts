@@ -238,6 +238,18 @@ describe('an asynchronous rematch', () => {
     expect(events('match.ended')).toHaveLength(1)
   })
 
+  it('[LOBBY-1800] cannot be started without everyone', async () => {
+    const { lobby, put, skip, matchOf } = await asyncCluster({ teams: 3, minPlayers: 2 })
+    const ended = await lobby('ann', 'bob', 'cy')
+    await ended.move('ann', { result: 'won' })
+    const rematch = { lobby: 'rematch', rematchOf: ended.matchId }
+    await put('ann', rematch)
+    const { match } = await put('bob', rematch)
+
+    await skip(DAY_MS)
+    await expect(matchOf(match?.matchId ?? '').start('ann')).rejects.toThrow('everyone has accepted')
+  })
+
   it('[LOBBY-948] cannot be accepted twice by one player', async () => {
     const { accept, lobby } = await endedMatch()
     const { ticket } = await accept('ann')
