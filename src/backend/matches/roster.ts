@@ -237,6 +237,8 @@ function isEarlyLeave(match: Match, { joinedAtMs }: Member, nowMs: number): bool
   if (match.status !== 'running') return false
   // A player who plays alone affects nobody by restarting, and wastes no game server.
   if (participants(match).length === 1 && !match.hosting) return false
+  // A player who accepted a rematch of three against three did not agree to play one against three.
+  if (participants(match).length < (match.lobby?.rematch?.playerCount ?? 0)) return false
 
   const { members, startedAtMs } = match
   const isFirst = members.every(({ departure }) => !departure || departure.isFromLobby)

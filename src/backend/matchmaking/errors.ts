@@ -15,7 +15,7 @@ export class TicketRejectedError extends MatchRejectedError {
 export class CooldownError extends MatchRejectedError {
   override readonly retryAfterSeconds: number
 
-  constructor(seconds: number, reason = 'You left a match early or joined matches too often.') {
+  constructor(seconds: number, reason = 'You have tried to join too often, or left a match early.') {
     super('cooldown', `${reason} Try again in ${seconds} s.`)
     this.retryAfterSeconds = seconds
   }

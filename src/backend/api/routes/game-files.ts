@@ -3,7 +3,7 @@ import { createRouter } from '../../../platform/http/express.ts'
 import { existsInFolder } from '../../../platform/http/static-files.ts'
 
 /** A page with status 200 would hide a mistyped API call or health check, or a missing asset. */
-const RESERVED_PATH = /^\/(game|api|assets|console|lab|docs|health|ready|metrics)(\/|$)/
+const RESERVED_PATH = /^\/+(game|api|assets|console|lab|docs|health|ready|metrics)(\/|$)/
 
 /** Serves the studio's built game. Mount it after the routers, so that no API request waits for the disk. */
 export function gameFiles(folder: string, shedLoad: RequestHandler): RequestHandler {
@@ -33,8 +33,8 @@ export function gamePages(folder: string, shedLoad: RequestHandler): Router {
   const serve = gameFiles(folder, shedLoad)
 
   return createRouter().use(async (req, res, next) => {
-    const namesFile = req.path.includes('.')
-    if (namesFile || RESERVED_PATH.test(req.path) || !req.accepts('html')) return next()
+    const isFilePath = req.path.includes('.')
+    if (isFilePath || RESERVED_PATH.test(req.path) || !req.accepts('html')) return next()
 
     const page = `${req.path}.html`
     req.url = (await existsInFolder(folder, page)) ? page : '/index.html'

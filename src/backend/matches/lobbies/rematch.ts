@@ -38,7 +38,7 @@ export function checkInvitation(row: Match | undefined, matchId: string, userId:
   checkStarted(match)
 
   const member = findMember(match, userId)
-  // A player who withdrew and reloaded has only the rematch's lobby, so a client sends that ID to accept again.
+  // After a withdrawal and a reload, a client sends the rematch's own ID. That rematch has started without the player.
   if (match.lobby?.rematch && member?.departure?.isFromLobby) throw rematchStarted()
   if (!member || member.departure)
     throw new MatchRejectedError('forbidden', 'A player who left or was removed cannot join the rematch.')
@@ -75,8 +75,8 @@ export function checkRematchWait(match: LobbyMatch, nowMs: number): void {
   if (match.isAsync)
     throw new MatchRejectedError('not_enough_players', 'A rematch starts when everyone has accepted.')
 
-  // Members who withdrew stay listed, so nobody can restart the wait by withdrawing.
-  const firstOfferAtMs = match.members[0]?.joinedAtMs ?? nowMs
+  // A withdrawn offer does not count. Otherwise, a player could use up the wait while the others see no offer.
+  const firstOfferAtMs = currentMembers(match)[0]?.joinedAtMs ?? nowMs
   const seconds = Math.ceil((firstOfferAtMs + REMATCH_WAIT_MS - nowMs) / 1_000)
   if (seconds > 0)
     throw new MatchRejectedError(

@@ -231,6 +231,23 @@ describe('a rematch that not everyone accepts', () => {
     await expect(next.start('ann')).rejects.toThrow('at least 2 players')
   })
 
+  it('[LOBBY-1801] does not count the time since an offer that was withdrawn', async () => {
+    const { rematch, next, advance } = await finishMatch(TRIO, ['ann', 'bob', 'cy'])
+    await rematch('ann')
+    await next.leave('ann')
+    await advance(15_000)
+    await rematch('ann')
+    await rematch('bob')
+    await expect(next.start('ann')).rejects.toThrow('in 15 seconds')
+  })
+
+  it('[LOBBY-1801] can be left without a penalty', async () => {
+    const { next } = await waitForCy()
+    await next.start('ann')
+    await next.leave('bob')
+    expect(findMember(await next.get(), 'bob')?.departure).not.toHaveProperty('isEarly')
+  })
+
   it('[LOBBY-1801] cannot start with only one team', async () => {
     const { match, rematch, next, advance } = await finishMatch({ teamSize: 2, minPlayers: 2 }, [
       'ann',
