@@ -1,6 +1,6 @@
 // The page imports only types from the rules, so the values that both need are here.
 export const MIN_PLAYERS = 5
-/** The queue has two more seats: one for the TV, and one for a newcomer who replaces a player who is away. */
+/** `team_size` is this number plus two: a seat for the TV, and one for a newcomer who replaces an absent player. */
 export const MAX_PLAYERS = 8
 export const MAX_NAME_LENGTH = 12
 export const MAX_MESSAGE_LENGTH = 120

@@ -92,6 +92,17 @@ test('in a full room, a newcomer replaces a player who is away and not in the ga
   )
 })
 
+test('a player who returns in another browser gets their nickname back', async () => {
+  const { room } = await startGame()
+  const newGuest = { userId: 'new guest', profile: { name: 'Ann' } }
+  room.advance(2 * 90_000)
+  assert.throws(() => room.join(newGuest), /taken/)
+
+  room.away('Ann')
+  room.join(newGuest)
+  assert.equal(room.view('tv').members.length, 5)
+})
+
 test('an abandoned room closes', async () => {
   const { room } = await startGame()
   room.advance(2 * 3_600_000)

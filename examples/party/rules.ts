@@ -69,20 +69,24 @@ function toMember({ userId, profile }: RulesPlayer): Member {
   return { userId, name, isAway: false, chattedAtMs: 0 }
 }
 
-function join(state: State, { players }: RulesContext): Outcome {
+function join(state: State, { players, nowMs }: RulesContext): Outcome {
   const newcomer = toMember(players[players.length - 1])
-  if (state.members.some(({ name }) => name.toLowerCase() === newcomer.name.toLowerCase()))
-    return { error: 'That nickname is taken.' }
-
-  state.members.push(newcomer)
-  if (state.members.length <= MAX_PLAYERS) return { state }
-
-  // Most players close the tab instead of leaving, and their seats would stay taken all evening.
   const game = runningGame(state)
-  const absent = state.members.find(({ userId, isAway }) => isAway && !(game && activeSeat(game, userId)))
-  if (!absent) return { error: 'The room is full.' }
-  state.members = state.members.filter((member) => member !== absent)
-  return { state, remove: [absent.userId] }
+  // Most players close the tab instead of leaving. Their nicknames and seats must not stay taken all evening.
+  const isAbsent = ({ userId, isAway }: Member) => isAway && !(game && activeSeat(game, userId))
+
+  const namesake = state.members.find(({ name }) => name.toLowerCase() === newcomer.name.toLowerCase())
+  if (namesake && !isAbsent(namesake)) return { error: 'That nickname is taken.' }
+  const isFull = state.members.length === MAX_PLAYERS
+  const replaced = namesake ?? (isFull ? state.members.find(isAbsent) : undefined)
+  if (isFull && !replaced) return { error: 'The room is full.' }
+
+  state.members = [...state.members.filter((member) => member !== replaced), newcomer]
+  return {
+    state,
+    remove: replaced && [replaced.userId],
+    timerAtMs: game ? state.deadlineMs : nowMs + IDLE_MS,
+  }
 }
 
 function leave(state: State, leaverId: string, context: RulesContext): Outcome {

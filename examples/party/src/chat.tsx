@@ -24,10 +24,11 @@ export function Chat({ room, canWhisper }: { room: Room; canWhisper: boolean }) 
   const { isLogTruncated } = useMatch(room)
   const [text, setText] = useState('')
   const { send, isPending, alert } = useRequest()
-  const post = (type: 'say' | 'whisper') => send(room.move({ type, text }).then(() => setText('')))
+  const post = (type: 'say' | 'whisper') =>
+    send(room.move({ type, text }).then(() => setText((draft) => (draft === text ? '' : draft))))
   const isDisabled = isPending || isLogTruncated || !text.trim()
 
-  // The Enter key presses the first button, so a mole cannot give themselves away by accident.
+  // Whisper comes first, because Enter presses the first button, and must not give a mole away.
   return (
     <>
       <Messages room={room} />

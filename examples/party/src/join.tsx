@@ -4,7 +4,7 @@ import type { Session } from './types.ts'
 import { useRequest } from './use-request.tsx'
 
 /** The TV's QR code opens /room/K7Q2-9XMA. */
-export const linkedCode = () => /^\/room\/([\w-]+)/.exec(location.pathname)?.[1]
+export const linkedCode = () => /^\/room\/([\w-]+)/.exec(location.pathname)?.[1].toUpperCase()
 
 export function Join({ session, notice }: { session: Session; notice?: string }) {
   const [code, setCode] = useState(linkedCode() ?? '')
@@ -14,7 +14,7 @@ export function Join({ session, notice }: { session: Session; notice?: string })
   async function join() {
     // A player can be in only one room, and may not have left the previous one.
     await session.match?.leave()
-    // The player may have typed another code than the link's, which must not hide the new room.
+    // Clear the link's code first. Otherwise, `Phone` would keep showing this form after a join with a different code.
     history.replaceState(null, '', `/${location.search}`)
     const room = await session.joinLobby(code, { profile: { name } })
     history.replaceState(null, '', `/room/${room.code}${location.search}`)
@@ -48,7 +48,11 @@ export function Join({ session, notice }: { session: Session; notice?: string })
         <button disabled={isPending}>Join</button>
       </form>
       {alert}
-      <a href="/tv">Use this screen as the TV</a>
+      {session.match ? (
+        <a href={`/${location.search}`}>Stay in room {session.match.code}</a>
+      ) : (
+        <a href="/tv">Use this screen as the TV</a>
+      )}
     </main>
   )
 }

@@ -6,7 +6,7 @@ import { Phone } from './phone.tsx'
 import { OpenRoom, Tv } from './tv.tsx'
 import type { Rules } from './types.ts'
 
-const isTv = location.pathname === '/tv'
+const isTv = location.pathname.split('/')[1] === 'tv'
 // A browser keeps one guest for each key, so one laptop can be the TV and every phone.
 const guestKey = isTv ? 'tv' : new URLSearchParams(location.search).get('seat')
 
@@ -23,14 +23,14 @@ function App() {
     )
   if (!session) return <main className="menu">Connecting…</main>
 
-  const [Inside, Outside] = isTv ? [Tv, OpenRoom] : [Phone, Join]
+  const [RoomScreen, EntryScreen] = isTv ? [Tv, OpenRoom] : [Phone, Join]
   return (
     <>
       {status === 'reconnecting' && <aside role="status">Reconnecting…</aside>}
       {room ? (
-        <Inside key={room.id} session={session} room={room} isConnected={status === 'live'} />
+        <RoomScreen key={room.id} session={session} room={room} isConnected={status !== 'reconnecting'} />
       ) : (
-        <Outside session={session} />
+        <EntryScreen session={session} />
       )}
     </>
   )

@@ -2,7 +2,7 @@ import { useMatch } from '@gamemesh/client/react'
 import type { View } from '../rules.ts'
 import { Chat } from './chat.tsx'
 import { Join, linkedCode } from './join.tsx'
-import { Headline, Members, SeatLabel } from './table.tsx'
+import { Headline, Members, SeatLabel } from './room-parts.tsx'
 import type { Room, RoomProps } from './types.ts'
 import { useRequest } from './use-request.tsx'
 
@@ -17,7 +17,8 @@ export function Phone({ session, room, isConnected }: RoomProps) {
         notice={ended.result ? 'The room has closed.' : 'You are no longer in the room.'}
       />
     )
-  if (!view || (linkedCode() ?? room.code) !== room.code) return <Join session={session} />
+  if (!view || (linkedCode() ?? room.code) !== room.code)
+    return <Join session={session} notice="If you join this room, you leave your current one." />
 
   const game = view.game?.winner ? null : view.game
   return (

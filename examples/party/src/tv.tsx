@@ -1,13 +1,12 @@
 import { useMatch } from '@gamemesh/client/react'
 import { QRCodeSVG } from 'qrcode.react'
 import { Messages } from './chat.tsx'
-import { Headline, Members, SeatLabel } from './table.tsx'
+import { Headline, Members, SeatLabel } from './room-parts.tsx'
 import type { RoomProps, Session } from './types.ts'
-import { useRequest } from './use-request.tsx'
+
+const showError = (error: Error) => alert(error.message)
 
 export function OpenRoom({ session }: { session: Session }) {
-  const { send, isPending, alert } = useRequest()
-
   // The TV starts the match alone, so that the rules run the waiting room and its chat.
   async function open() {
     const room = await session.createLobby('room')
@@ -18,17 +17,13 @@ export function OpenRoom({ session }: { session: Session }) {
     <main className="menu">
       <h1>Moles</h1>
       <p>Everyone knows the secret word, except two moles. Find them before they fool you twice.</p>
-      <button disabled={isPending} onClick={() => send(open())}>
-        Open a room
-      </button>
-      {alert}
+      <button onClick={() => void open().catch(showError)}>Open a room</button>
     </main>
   )
 }
 
 export function Tv({ session, room, isConnected }: RoomProps) {
   const { state: view, ended } = useMatch(room)
-  const { send, alert } = useRequest()
   if (!view || ended) return <OpenRoom session={session} />
 
   const link = `${location.origin}/room/${room.code}`
@@ -58,11 +53,10 @@ export function Tv({ session, room, isConnected }: RoomProps) {
         <Messages room={room} />
         <button
           className="quiet"
-          onClick={() => confirm('Close the room for everyone?') && send(room.leave())}
+          onClick={() => confirm('Close the room for everyone?') && void room.leave().catch(showError)}
         >
           Close the room
         </button>
-        {alert}
       </section>
     </main>
   )

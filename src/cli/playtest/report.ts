@@ -59,7 +59,9 @@ function formatStatistics(normalGames: readonly PlayedGame[]): string {
 
 function formatEndings(normalGames: readonly PlayedGame[], hostileGames: readonly PlayedGame[]): string {
   const endedByTimer = normalGames.filter(({ isEndedByTimer }) => isEndedByTimer)
-  const unfinished = hostileGames.filter(({ isFinished, isStopped }) => !isFinished && !isStopped)
+  const unfinished = hostileGames.filter(
+    ({ isFinished, hasReachedMaxMoves }) => !isFinished && !hasReachedMaxMoves,
+  )
   return [
     `Normal games that a timer ended: ${Math.round((100 * endedByTimer.length) / normalGames.length)}%`,
     `Unfinished hostile games: ${unfinished.length} of ${hostileGames.length}`,
@@ -73,8 +75,8 @@ function formatWins(games: readonly PlayedGame[]): string {
   return shares.join(', ')
 }
 
-function winnersOf({ isFinished, isStopped, result }: PlayedGame): string[] {
-  if (isStopped) return ['reached --max-moves']
+function winnersOf({ isFinished, hasReachedMaxMoves, result }: PlayedGame): string[] {
+  if (hasReachedMaxMoves) return ['reached --max-moves']
   if (!isFinished) return ['unfinished']
 
   const { winner, winners } = Object(result)

@@ -12,8 +12,8 @@ export interface GuestResult {
 }
 
 /**
- * Logs in as the guest of the previous visit, or creates a guest. The arguments can be new objects on every render,
- * because only another address or `key` logs in again.
+ * Logs in as the guest of the previous visit, or creates a guest. The arguments can be new objects on every render.
+ * The hook logs in again only when a URL or the `key` changes.
  *
  * @example
  * ```ts

@@ -3,7 +3,7 @@ import { isTemporary, retryDelayMs, sleep } from '../http.ts'
 import type { GameTypes, LogDataOf, LogEntry, Match } from '../index.ts'
 import { useSubscription } from './use-subscription.ts'
 
-/** The client has already retried a failed read for 30 seconds, within the session's retry budget. */
+/** The client has already retried a failed read for 30 seconds, so further retries can be slow. */
 const FIRST_RETRY_MS = 2_000
 const MAX_RETRY_MS = 30_000
 const NO_ENTRIES: readonly never[] = []

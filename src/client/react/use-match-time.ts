@@ -10,7 +10,7 @@ const TICK_MS = 100
  * stopped the match's clock, so a running countdown could reach zero and then jump back.
  * @example
  * ```ts
- * const nowMs = useMatchTime(match, status === 'live')
+ * const nowMs = useMatchTime(match, status !== 'reconnecting')
  * ```
  */
 export function useMatchTime(match: Pick<Match, 'nowMs'>, isConnected: boolean): number | undefined {

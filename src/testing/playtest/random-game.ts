@@ -60,7 +60,7 @@ export interface PlayedGame {
   readonly isEndedByTimer: boolean
   readonly isFinished: boolean
   /** Whether the game was still running when it reached `maxMoves`. */
-  readonly isStopped: boolean
+  readonly hasReachedMaxMoves: boolean
   readonly result: unknown
 }
 
@@ -96,7 +96,7 @@ export class RandomGame {
     let wasIdle = false
 
     this.#checkTimer()
-    while (this.#turnCount < maxTurns && this.#match.nowMs < expiresAtMs && !this.#isStopped) {
+    while (this.#turnCount < maxTurns && this.#match.nowMs < expiresAtMs && !this.#hasReachedMaxMoves) {
       this.#turnCount++
       this.#hadTurn ||= this.#match.turn.length > 0
       this.#hadTask ||= this.#match.awaitsAnswer
@@ -131,7 +131,7 @@ export class RandomGame {
       hadTask: this.#hadTask || this.#match.awaitsAnswer,
       isEndedByTimer: this.#isEndedByTimer,
       isFinished: this.#isFinished,
-      isStopped: this.#isStopped,
+      hasReachedMaxMoves: this.#hasReachedMaxMoves,
       result: this.#match.result,
     }
   }
@@ -140,7 +140,7 @@ export class RandomGame {
     return this.#match.endReason !== undefined && this.#match.endReason !== 'expired'
   }
 
-  get #isStopped(): boolean {
+  get #hasReachedMaxMoves(): boolean {
     return this.#playedMoves.length === this.#settings.maxMoves && !this.#match.endReason
   }
 

@@ -51,7 +51,7 @@ export function GameList({ games, userId, router }: Props) {
 
 function useWallTime(): number {
   const [nowMs, setNowMs] = useState(Date.now)
-  const isConnected = use(ConnectionContext) === 'live'
+  const isConnected = use(ConnectionContext) !== 'reconnecting'
 
   useEffect(() => {
     if (!isConnected) return undefined
