@@ -4,12 +4,13 @@ import { QueueRules, RulesFailedError } from '../backend/matches/rules/queue-rul
 import { hasRecipient, reduce } from '../backend/matches/rules/reduce.ts'
 import type { RulesRunner } from '../backend/matches/rules/rules-runner.ts'
 import type { RulesContext, RulesEvent } from '../backend/matches/rules/rules.ts'
+import { PERMISSIVE_QUEUE, toMember } from '../backend/matchmaking/standalone-match.ts'
 import { errorMessage } from '../base/errors.ts'
 import { parseWithEscapedKeys } from '../base/exact-json.ts'
 import { type LogFields, silentLogger } from '../base/logger-port.ts'
 import { printable } from '../base/printable.ts'
 import { loadTestRules } from './load-rules.ts'
-import { QUEUE, throwFailure, toMember } from './test-match.ts'
+import { throwFailure } from './test-match.ts'
 import { TestRunner } from './test-runner.ts'
 
 /** The input of one call of the rules, as `gamemesh matches debug` writes it. */
@@ -63,7 +64,7 @@ function runCall(runner: RulesRunner, call: RecordedCall): string {
   if (event.type === 'spectate') return rules.call('test', '', { ...recorded, userId: undefined }).json
 
   // The rules get the recorded input, so this match only serves to check what they return.
-  const config = { ...QUEUE, name: queue, teams: 1, rules: undefined }
+  const config = { ...PERMISSIVE_QUEUE, name: queue, teams: 1, rules: undefined }
   const members = [...left, ...players.map(({ userId }) => userId)].map((id) => toMember(id, 0, nowMs))
   const match = startWithRules(draftMatch('test', config, '', [], members), config, '', nowMs)
   return reduce(rules, match, event, nowMs).stateJson

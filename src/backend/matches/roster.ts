@@ -23,7 +23,8 @@ const EARLY_LEAVE_MS = 30_000
 
 /** Returns the player's most recent claim. */
 export function findMember({ members }: Match, userId: string): Member | undefined {
-  return members.findLast((member) => member.userId === userId)
+  // Local play runs this code, and Firefox 100 has no `findLast`.
+  return members.filter((member) => member.userId === userId).at(-1)
 }
 
 /** Returns true for a player who has never been in the match. Operators and background work have no user ID. */

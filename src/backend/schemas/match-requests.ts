@@ -1,6 +1,7 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import { boundedArray, boundedString } from '../../platform/http/bounded.ts'
+import { atMostBytes, NO_LONE_SURROGATES, NO_PROTO } from '../matches/json-input.ts'
 import {
   MAX_MATCH_PLAYERS,
   MAX_MOVE_BYTES,
@@ -24,41 +25,28 @@ const name = boundedString(MAX_NAME_LENGTH).refine(
   'must not contain lone surrogates',
 )
 
-/**
- * Serializes the value, so that a request does not hold parsed JSON while it waits for the store.
- *
- * Rejects lone surrogates. Some game engines cannot parse a lone surrogate, so storing one would break the live feed
- * for those games.
- */
+/** Serializes the value, so that a request does not hold parsed JSON while it waits for the store. */
 const jsonValue = z
   .unknown()
   .refine((value) => value !== undefined, { error: 'is required', abort: true })
   .transform((value) => JSON.stringify(value))
-  // `JSON.stringify` escapes a surrogate only if it is unpaired.
-  .refine((json) => !json.replaceAll('\\\\', '').includes('\\ud'), 'must not contain lone surrogates')
+  .refine(...NO_LONE_SURROGATES)
 
 const stateValue = jsonValue.meta({ description: `Any JSON value of up to ${MAX_STATE_BYTES} bytes.` })
 
 function smallJson(maxBytes: number) {
-  return jsonValue.refine(
-    (json) => Buffer.byteLength(json) <= maxBytes,
-    `must be at most ${maxBytes} bytes of JSON`,
-  )
+  return jsonValue.refine(...atMostBytes(maxBytes))
 }
 
-/** Rules often use a player's input as a key, and `object['__proto__']` is the prototype of every object. */
 function rulesInput(maxBytes: number) {
-  return smallJson(maxBytes).refine(
-    (json) => !/(?<!\\)"__proto__"/.test(json),
-    'must not contain "__proto__" as a key or a string',
-  )
+  return smallJson(maxBytes).refine(...NO_PROTO)
 }
 
 export const profileValue = rulesInput(MAX_PROFILE_BYTES).meta({
   description: `Any JSON value of up to ${MAX_PROFILE_BYTES} bytes, without \`__proto__\` as a key or a string. Every member and spectator sees it. A profile from \`beforeTicket\`, or from a ticket that a backend created, cannot be changed in the lobby.`,
 })
 
-export const settingsValue = rulesInput(MAX_SETTINGS_BYTES).meta({
+const settingsValue = rulesInput(MAX_SETTINGS_BYTES).meta({
   description: `Any JSON value of up to ${MAX_SETTINGS_BYTES} bytes, without \`__proto__\` as a key or a string. Only the host can change the settings, and a change clears every \`ready\`.`,
 })
 

@@ -34,7 +34,7 @@ describe('an event', () => {
     ['logs a BigInt', { log: [{ data: 1n }] }, /BigInt/],
     ['logs a Set', { log: [{ data: { cards: new Set() } }] }, /has a Set/],
     ['logs an entry without data', { log: [{ type: 'played' }] }, /log\[0\]/],
-    ['misspells "to"', { log: [{ data: 1, for: ['ann'] }] }, /Unrecognized key: "for"/],
+    ['misspells "to"', { log: [{ data: 1, for: ['ann'] }] }, /"log\[0\].for" is not a known field/],
     ['has a recipient that is not in a list', { log: [{ data: 1, to: 'ann' }] }, /log\[0\]\.to/],
     ['has an undefined recipient', { log: [{ data: 1, to: [undefined] }] }, /log\[0\]\.to\[0\]/],
     ['logs to a nonmember', { log: [{ data: 1, to: ['eve'] }] }, /"to" names "eve", who is not a member/],
