@@ -1,5 +1,6 @@
-// Builds the browser pages from `web` into `dist/web`, and writes a Brotli-compressed copy of each file. Then adds what a
-// server uses from Swagger UI and OpenTelemetry, so that it does not need their packages. Run it after the compiler.
+// Bundles local play, builds the browser pages from `web` into `dist/web`, and writes a Brotli-compressed copy of each
+// file. Then adds what a server uses from Swagger UI and OpenTelemetry, so that it does not need their packages. Run it
+// after the compiler.
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { brotliCompressSync } from 'node:zlib'
@@ -18,6 +19,8 @@ const SWAGGER_UI_FILES = [
 
 // With any other value, Vite makes a development build, which is larger and contains this machine's paths.
 process.env.NODE_ENV = 'production'
+
+await bundleLocalPlay()
 
 for (const mode of ['replay', 'render', 'pages', 'cards'])
   await build({ configFile: join(root, 'web', 'vite.config.ts'), mode, logLevel: 'warn' })
@@ -44,6 +47,37 @@ await sdk.write({
   postFooter: ({ moduleIds }) => licenseComment(moduleIds),
 })
 await sdk.close()
+
+/**
+ * Bundles the server's engine for browsers. The bundle imports the client's modules instead of including them, so that a
+ * page has one `Match` class and one `GamemeshError`.
+ */
+async function bundleLocalPlay() {
+  const shims = join(root, 'src/local/node-shims.ts')
+
+  function resolveId(specifier, importer) {
+    if (specifier === 'node:crypto' || specifier === 'node:util') return shims
+    if (specifier.startsWith('node:'))
+      throw new Error(`local play includes ${importer}, which imports ${specifier}`)
+    return specifier.startsWith('../client/') ? { id: specifier.replace(/ts$/, 'js'), external: true } : null
+  }
+
+  const bundle = await rolldown({
+    cwd: root,
+    input: join(root, 'src/local/index.ts'),
+    platform: 'browser',
+    plugins: [{ name: 'local-play', resolveId }],
+    makeAbsoluteExternalsRelative: false,
+    transform: { inject: { Buffer: [shims, 'Buffer'] } },
+  })
+  await bundle.write({
+    file: join(root, 'dist/local/index.js'),
+    comments: { jsdoc: false },
+    // Bundlers recognize a comment that starts with an exclamation mark as a legal notice.
+    postBanner: ({ moduleIds }) => `/*!\n${licenseComment(moduleIds)}\n*/`,
+  })
+  await bundle.close()
+}
 
 /** Returns a comment with the license files of the packages that these modules belong to. */
 function licenseComment(modules) {

@@ -30,6 +30,11 @@ const EXAMPLE_SOURCES = [
   'examples/**/{package,tsconfig,queues,placement-day}.json',
 ]
 const OTEL_BUNDLE = 'dist/backend/telemetry/otel-sdk.js'
+const LOCAL_BUNDLE = 'dist/local/index.js'
+const LOCAL_TYPES = [
+  'local/{index,local-game,options}.d.ts',
+  'backend/matches/{rules/rules,tasks/on-task}.d.ts',
+]
 const DEV_ONLY_FIELDS = ['private', 'scripts', 'devDependencies', 'allowScripts', 'scarfSettings']
 /** Declares `Symbol.asyncDispose` for programs that compile to an older target. */
 const LIB_REFERENCE = '/// <reference lib="esnext.disposable" />\n'
@@ -84,6 +89,18 @@ function unlinkOmittedFiles(folder: string): void {
   }
 }
 
+function packClient(): string {
+  // The client has no `engines`, because a browser game can be built with any version of Node.
+  const folder = build('client', sdkManifest('client'))
+
+  // The compiler has emitted the engine file by file. Setup's bundle replaces all of that but the public types.
+  const cwd = join(folder, DIST)
+  for (const file of globSync('**/*.{js,ts}', { cwd, exclude: ['client', ...LOCAL_TYPES] }))
+    rmSync(join(cwd, file))
+  cpSync(join(ROOT, LOCAL_BUNDLE), join(folder, LOCAL_BUNDLE))
+  return npmPack(folder, output)
+}
+
 function packServer(clientTarball: string): string {
   const examples = globSync(EXAMPLE_SOURCES, { cwd: ROOT, exclude: ['**/node_modules', '**/dist'] })
   const listed = rootManifest.files.filter((file: string) => file !== DIST && file !== EXAMPLES)
@@ -126,8 +143,7 @@ mkdirSync(output, { recursive: true })
 // This folder is in the output, so that an interrupted `gamemesh new` removes it too.
 const stagingFolder = mkdtempSync(join(output, '.staging-'))
 try {
-  // The client has no `engines`, because a browser game can be built with any version of Node.
-  const client = npmPack(build('client', sdkManifest('client')), output)
+  const client = packClient()
   const server = packServer(client)
 
   if (!flags.vendor) {

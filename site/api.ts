@@ -48,6 +48,14 @@ const PAGES: readonly Page[] = [
     main: ['useGuest', 'useSession', 'useMatch', 'useLog', 'useMatchTime'],
   },
   {
+    file: 'local-api.md',
+    title: 'Local play API',
+    intro:
+      'Everything that `@gamemesh/client/local` exports. For an introduction, see [Offline play](../build/offline.md).',
+    modules: ['local'],
+    main: ['LocalGame', 'LocalOptions'],
+  },
+  {
     file: 'rules-api.md',
     title: 'Rules API',
     intro:
@@ -99,7 +107,7 @@ const PAGES: readonly Page[] = [
 
 async function readModules(): Promise<readonly DeclarationReflection[]> {
   const app = await Application.bootstrap({
-    entryPoints: ['', 'client', 'client/react', 'mesh/sdk', 'testing', 'vite'].map((folder) =>
+    entryPoints: ['', 'client', 'client/react', 'local', 'mesh/sdk', 'testing', 'vite'].map((folder) =>
       join(ROOT, 'src', folder, 'index.ts').replaceAll('\\', '/'),
     ),
     tsconfig: join(ROOT, 'tsconfig.build.json'),

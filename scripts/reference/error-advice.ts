@@ -278,6 +278,22 @@ export const CLIENT_ADVICE: Readonly<Record<string, Advice>> = {
     "An argument of a client's method is invalid. Nothing was sent, and the client stays connected.",
     'Fix the argument that the message names.',
   ],
+  save_failed: [
+    "A [local game](../build/offline.md) cannot be saved, because the browser's storage is full or blocked. The game has stopped, and its last save is intact.",
+    'Show the message. The player can free some space and reload, or play without a `storageKey`.',
+  ],
+  save_conflict: [
+    'Another tab has opened this local game, or something else has changed its save. The game has stopped in this tab.',
+    'Create a new `LocalGame`, or reload the page, to continue here with the latest save.',
+  ],
+  save_damaged: [
+    'The save of a local game cannot be read. It has not been changed.',
+    'If the player agrees, pass `resume: false` to replace it with a new match.',
+  ],
+  save_incompatible: [
+    "The save of a local game comes from other rules, or from a much newer Gamemesh. The error's `cause` has the details, and the save has not been changed.",
+    'If the player agrees, pass `resume: false` to replace it. If your rules can continue it, pass its `rulesVersion`.',
+  ],
   unsupported_runtime: [
     'The JavaScript runtime has no global `WebSocket`.',
     'Use Node 22 or later, or run Node 20 with `--experimental-websocket`.',

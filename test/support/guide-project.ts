@@ -51,8 +51,8 @@ export function followGuide(guide: string): Disposable & { readonly folder: stri
 export function linkPackages(modules: string): void {
   const client = join(modules, '@gamemesh/client')
   mkdirSync(client, { recursive: true })
-  writeFileSync(join(client, 'package.json'), '{"type": "module", "exports": "./dist/index.js"}')
-  symlinkSync(join(ROOT, 'dist/client'), join(client, 'dist'), 'junction')
+  cpSync(join(ROOT, 'packages/client/package.json'), join(client, 'package.json'))
+  symlinkSync(join(ROOT, 'dist'), join(client, 'dist'), 'junction')
 
   symlinkSync(ROOT, join(modules, 'gamemesh'), 'junction')
   for (const name of ['@types', 'vite'])

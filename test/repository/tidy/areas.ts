@@ -35,6 +35,8 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/backend/wiring/', 4.8],
   ['src/backend/startup/', 4.85],
   ['src/backend/', 4.9],
+  // Local play joins the client and the backend's engine, and runs in browsers.
+  ['src/local/', 5],
   ['src/gossiper/', 5],
   ['src/testing/', 5],
   ['src/status-text/', 5.5],

@@ -1,0 +1,37 @@
+import { callRules, type Realm } from '../backend/matches/rules/calls.ts'
+import type { RulesModule, RulesRunner } from '../backend/matches/rules/rules-runner.ts'
+import type { Rules } from '../backend/matches/rules/rules.ts'
+import { parseWithEscapedKeys } from '../base/exact-json.ts'
+
+/**
+ * Runs the rules without the server's sandbox. During each call, the page's own `Math.random` and `Date` are replaced with
+ * the match's. A call has no time limit, and reports no CPU time, so that the engine does not throttle a slow phone.
+ */
+export function pageRules(rules: Rules): RulesModule {
+  const run: RulesRunner['run'] = (_matchId, call) => {
+    const original = { random: Math.random, Date }
+    const enter: Realm['enter'] = (nowMs, random) => {
+      globalThis.Date = dateAt(original.Date, nowMs)
+      Math.random = random
+      return random
+    }
+
+    try {
+      return { result: callRules({ rules, parse: parseWithEscapedKeys, enter }, call), cpuMs: 0, reloadMs: 0 }
+    } finally {
+      Math.random = original.random
+      globalThis.Date = original.Date
+    }
+  }
+
+  return { digest: '', createRunner: () => ({ run }) }
+}
+
+function dateAt(RealDate: DateConstructor, nowMs: number): DateConstructor {
+  return new Proxy(RealDate, {
+    get: (target, key) => (key === 'now' ? () => nowMs : Reflect.get(target, key)),
+    apply: () => new RealDate(nowMs).toString(),
+    construct: (target, values, subclass) =>
+      Reflect.construct(target, values.length === 0 ? [nowMs] : values, subclass),
+  })
+}
