@@ -4,8 +4,8 @@ import { printable } from '../base/printable.ts'
 export class RulesBugError extends Error {
   override readonly name = 'RulesBugError'
 
-  /** The frames are part of the message, because test runners filter and rewrite stack traces. */
   constructor(summary: string, frames = '') {
+    // The frames are part of the message, because test runners filter and rewrite stack traces.
     super(`${summary}\n${frames}`.split('\n').filter(Boolean).map(printable).join('\n    '))
   }
 }

@@ -24,7 +24,9 @@ const EARLY_LEAVE_MS = 30_000
 /** Returns the player's most recent claim. */
 export function findMember({ members }: Match, userId: string): Member | undefined {
   // Local play runs this code, and Firefox 100 has no `findLast`.
-  return members.filter((member) => member.userId === userId).at(-1)
+  for (let index = members.length - 1; index >= 0; index--)
+    if (members[index]?.userId === userId) return members[index]
+  return undefined
 }
 
 /** Returns true for a player who has never been in the match. Operators and background work have no user ID. */

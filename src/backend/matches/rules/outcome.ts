@@ -15,62 +15,68 @@ export interface Outcome {
   readonly task?: unknown
 }
 
-interface Field {
-  readonly expected: string
-  readonly isValid: (value: unknown) => boolean
-  readonly isRequired?: true
+/** Throws if the value is invalid. `path` names the value in the error. */
+type Check = (value: unknown, path: string) => void
+
+const anyValue: Check = () => {}
+const required = expecting('is required, and must be a JSON value', (value) => value !== undefined)
+const userIds = optional(arrayOf(expecting('must be a user ID', (value) => typeof value === 'string')))
+
+const LOG_ENTRY_FIELDS: Record<keyof RulesLogEntry, Check> = { data: required, to: userIds }
+
+const OUTCOME_FIELDS: Record<keyof Outcome, Check> = {
+  state: required,
+  timerAtMs: expecting('must be a number or null', (value) => Number.isFinite(value ?? 0)),
+  remove: userIds,
+  backfill: optional(expecting('must be true or false', (value) => typeof value === 'boolean')),
+  log: optional(arrayOf(checkLogEntry)),
+  turn: userIds,
+  summary: anyValue,
+  task: anyValue,
 }
 
-const ANY_VALUE: Field = { expected: 'a JSON value', isValid: () => true }
-const USER_IDS: Field = { expected: 'an array of user IDs', isValid: isUserIdList }
-
-const OUTCOME_FIELDS: Record<keyof Outcome, Field> = {
-  state: { ...ANY_VALUE, isRequired: true },
-  timerAtMs: { expected: 'a number or null', isValid: (value) => value === null || Number.isFinite(value) },
-  remove: USER_IDS,
-  backfill: { expected: 'true or false', isValid: (value) => typeof value === 'boolean' },
-  log: { expected: 'an array of objects', isValid: (value) => Array.isArray(value) && value.every(isObject) },
-  turn: USER_IDS,
-  summary: ANY_VALUE,
-  task: ANY_VALUE,
-}
-
-const LOG_ENTRY_FIELDS: Record<keyof RulesLogEntry, Field> = {
-  data: { ...ANY_VALUE, isRequired: true },
-  to: USER_IDS,
-}
-
-/** A misspelled field is an error. A log entry with a misspelled `to` would otherwise reach every player. */
 export function checkOutcome(returned: object): Outcome {
   checkFields(returned, OUTCOME_FIELDS, '')
-
-  const outcome = returned as Outcome
-  outcome.log?.forEach((entry, index) => checkFields(entry, LOG_ENTRY_FIELDS, `log[${index}].`))
-  return outcome
+  return returned as Outcome
 }
 
 /** `callRules` adds `drawCount`, which says how often the event has called `random`. */
 export function checkRejection({ error, reject, drawCount }: Readonly<Record<string, unknown>>) {
   if (typeof error !== 'string') throw invalidOutcome('error must be a string')
-  if (reject !== undefined && !isUserIdList(reject))
-    throw invalidOutcome(`reject must be ${USER_IDS.expected}`)
-  return { error, reject, hasDrawn: drawCount !== 0 }
+  userIds(reject, 'reject')
+  return { error, reject: reject as string[] | undefined, hasDrawn: drawCount !== 0 }
 }
 
-function checkFields(object: object, fields: Readonly<Record<string, Field>>, prefix: string): void {
+function checkLogEntry(entry: unknown, path: string): void {
+  if (!isObject(entry)) throw invalidOutcome(`${path} must be an object`)
+  checkFields(entry, LOG_ENTRY_FIELDS, `${path}.`)
+}
+
+/** A misspelled field is an error. A log entry with a misspelled `to` would otherwise reach every player. */
+function checkFields(object: object, fields: Readonly<Record<string, Check>>, prefix: string): void {
+  for (const [name, check] of Object.entries(fields)) check(Reflect.get(object, name), prefix + name)
+
   const unknown = Object.keys(object).find((name) => !Object.hasOwn(fields, name))
   if (unknown !== undefined) throw invalidOutcome(`${JSON.stringify(prefix + unknown)} is not a known field`)
+}
 
-  for (const [name, { expected, isValid, isRequired }] of Object.entries(fields)) {
-    const value: unknown = Reflect.get(object, name)
-    if (value === undefined && isRequired)
-      throw invalidOutcome(`${prefix}${name} is required, and must be ${expected}`)
-    if (value !== undefined && !isValid(value)) throw invalidOutcome(`${prefix}${name} must be ${expected}`)
+function expecting(requirement: string, isMet: (value: unknown) => boolean): Check {
+  return (value, path) => {
+    if (!isMet(value)) throw invalidOutcome(`${path} ${requirement}`)
   }
 }
 
-function isUserIdList(value: unknown): value is string[] {
-  return Array.isArray(value) && value.every((item) => typeof item === 'string')
+function optional(check: Check): Check {
+  return (value, path) => {
+    if (value !== undefined) check(value, path)
+  }
+}
+
+function arrayOf(checkItem: Check): Check {
+  return (value, path) => {
+    if (!Array.isArray(value)) throw invalidOutcome(`${path} must be an array`)
+    value.forEach((item, index) => checkItem(item, `${path}[${index}]`))
+  }
 }
 
 function invalidOutcome(problem: string): Error {
