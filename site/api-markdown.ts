@@ -19,6 +19,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   SpectatedMatch: 'spectated.',
   SpectatedMatchEvents: 'spectated.',
   GamemeshError: 'error.',
+  LocalGame: 'game.',
   Rules: '',
   RulesContext: 'context.',
   Server: 'server.',
@@ -79,8 +80,14 @@ function declaration(item: DeclarationReflection): string[] {
 
   const methods = variable === undefined ? [] : members.filter((member) => member.signatures)
   const fields = members.filter((member) => !methods.includes(member))
+  // Only a constructor that users call has a comment.
+  const constructors = item
+    .getChildrenByKind(ReflectionKind.Constructor)
+    .flatMap((each) => each.signatures ?? [])
+    .filter((signature) => signature.comment)
   return [
     prose(comment?.summary),
+    ...constructors.flatMap((signature) => callable(`new ${name}`, signature)),
     fieldTable(fields, variable),
     ...methods.flatMap(({ name: method, signatures: overloads = [] }) => {
       const path = `${variable}${method}`.replace('.[', '[Symbol.')
