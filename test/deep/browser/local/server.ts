@@ -1,0 +1,4 @@
+import { serve } from 'gamemesh'
+import { onTask } from './probes.ts'
+
+await serve({ onTask })
