@@ -47,7 +47,7 @@ export async function installPackages(): Promise<void> {
 export const removePackages = () => rmSync(folder, { recursive: true, force: true })
 
 /** Returns the folder that contains this Node version's executable. */
-async function folderOfNode(major: string): Promise<string> {
+export async function folderOfNode(major: string): Promise<string> {
   const args = ['--yes', `--package=node@${major}`, '--', 'node', '--print', 'process.execPath']
   return dirname((await run('npx', args, { cwd: folder })).stdout.trim())
 }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { build } from 'rolldown'
 import { transformSync } from 'rolldown/utils'
 import { installTool } from '../../../scripts/install-tool.ts'
 import { followGuide } from '#support/guide-project.ts'
@@ -47,8 +48,15 @@ function findUnsupportedSyntax(file: string): string[] {
   return problems.map((problem) => `${basename(file)}: ${problem}`)
 }
 
+/** Lists our own files that have code in the bundle of local play. */
+async function engineSources(): Promise<string[]> {
+  const { output } = await build({ input: join(ROOT, 'src/local/index.ts'), platform: 'node', write: false })
+  return output[0].moduleIds.filter((path) => path.endsWith('.ts'))
+}
+
 const cleanup = new DisposableStack()
 let unsupported: string[]
+let unsupportedInEngine: string[]
 
 beforeAll(async () => {
   const folder = mkdtempSync(join(tmpdir(), 'gamemesh-browsers-'))
@@ -66,12 +74,27 @@ beforeAll(async () => {
     ...findUnsupported(files, BROWSERS, { '@gamemesh/client': [join(ROOT, 'src/client/index.ts')] }),
     ...files.filter((file) => file.endsWith('.ts')).flatMap(findUnsupportedSyntax),
   ]
+
+  // The bundle has the dependencies, but only the sources have the types that identify a method. The sources also have
+  // functions that only a server calls, so a finding counts only if its name is in the bundle.
+  const bundle = read('dist/local/index.js')
+  const bundleFile = join(folder, 'bundle.ts')
+  writeFileSync(bundleFile, bundle)
+  const isInBundle = (line: string) => new RegExp(`\\b${line.split(/[ .]/).at(-1)}\\b`).test(bundle)
+  unsupportedInEngine = [
+    ...findUnsupported([bundleFile, ...(await engineSources())], BROWSERS).filter(isInBundle),
+    ...findUnsupportedSyntax(bundleFile),
+  ]
 })
 
 afterAll(() => cleanup.dispose())
 
 it("[CLIENT-940] the client, the starter's page and the guides' versions of it use only what the oldest browsers have", () => {
   expect(unsupported.filter((line) => !isPlanted(line)).toSorted()).toEqual(HARMLESS)
+})
+
+it('[LOCAL-1887] local play uses only what the oldest browsers have', () => {
+  expect(unsupportedInEngine).toEqual([])
 })
 
 it('[CLIENT-940] the starter is built for the oldest browsers', () => {

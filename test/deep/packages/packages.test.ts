@@ -4,11 +4,14 @@ import { existsSync, globSync, readdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path'
 import { text as readText } from 'node:stream/consumers'
 import { promisify } from 'node:util'
+import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import supertest from 'supertest'
+import { build } from 'vite'
 import { filesWithPlantedBugs } from '#support/simulation/planted/find-in-files.ts'
 import { eventually } from '#support/eventually.ts'
 import {
+  folderOfNode,
   installed,
   installPackages,
   type Name,
@@ -26,7 +29,28 @@ const STRICT = ['--noEmit', '--strict', '--module', 'nodenext', '--skipLibCheck'
 const SDKS = ['@gamemesh/mesh', '@gamemesh/client'] as const
 const { version, license, engines, devDependencies } = JSON.parse(readProjectFile('package.json'))
 
-beforeAll(installPackages)
+const LOCAL_GAME = `
+  import { GamemeshError, type Match } from '@gamemesh/client'
+  import { LocalGame } from '@gamemesh/client/local'
+
+  const rules = {
+    reduce: (state: number | null) => (state === 1 ? { error: 'No.' } : { state: state === null ? 0 : 1 }),
+    view: (count: number) => ({ count }),
+  }
+  const game = new LocalGame(rules, { players: ['you'] })
+  const match: Match<typeof rules> = game.seat('you')
+  // @ts-expect-error The view has no such field.
+  game.seat('you').state?.score
+
+  await match.move('legal')
+  const error = await match.move('illegal').catch((thrown) => thrown)
+  console.log(JSON.stringify([match.state?.count, error instanceof GamemeshError]))
+  game.stop()`
+
+beforeAll(async () => {
+  await installPackages()
+  writeFileSync(join(project('@gamemesh/client'), 'local.ts'), LOCAL_GAME)
+})
 afterAll(removePackages)
 
 it.each(NAMES)('[PACK-1] %s contains built modules and types, but no sources or tests', (name) => {
@@ -84,7 +108,32 @@ it.each(SDKS)('[PACK-1] %s has no dependencies', (name) => {
 })
 
 it("[PACK-1] the client's types compile without the Node types", async () => {
-  await run(process.execPath, [COMPILER, ...STRICT, 'example.ts'], { cwd: project('@gamemesh/client') })
+  const cwd = project('@gamemesh/client')
+  writeFileSync(join(cwd, 'react.ts'), "export * from '@gamemesh/client/react'")
+  await run(process.execPath, [COMPILER, ...STRICT, 'example.ts', 'local.ts', 'react.ts'], { cwd })
+})
+
+it('[LOCAL-1885] a local game runs on Node 22, and lets the process exit once it has stopped', async () => {
+  const node = join(await folderOfNode('22'), 'node')
+  const { stdout } = await run(node, ['local.ts'], { cwd: project('@gamemesh/client') })
+  expect(stdout).toBe('[1,true]\n')
+})
+
+it('[LOCAL-1886] a Vite build of local play has at most 55 kB gzipped, no zod, and the license notices', async () => {
+  const root = project('@gamemesh/client')
+  // The guide shows this setting for comments.
+  const output = { entryFileNames: 'game.js', comments: { legal: true } }
+  await build({
+    root,
+    logLevel: 'error',
+    build: { rolldownOptions: { input: join(root, 'local.ts'), output } },
+  })
+  const chunk = readFileSync(join(root, 'dist/game.js'), 'utf8')
+
+  expect(gzipSync(chunk).length).toBeLessThanOrEqual(55_000)
+  expect(chunk).not.toMatch(/_zod|ZodError/)
+  expect(chunk.match(/(?<=^\/\/ )\S+(?= [\d.]+$)/gm)?.toSorted()).toEqual(['@noble/hashes', 'uuid'])
+  expect(chunk.match(/Permission is hereby granted/g)).toHaveLength(2)
 })
 
 it("[PACK-1] the mesh's types compile with the Node types", async () => {
