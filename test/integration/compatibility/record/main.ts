@@ -12,6 +12,7 @@ import { ROOT } from '#support/project-files.ts'
 import { eventually } from '#support/eventually.ts'
 import { Connection } from '../connection.ts'
 import { Deployment } from '../deployment.ts'
+import { recordLocalSave } from '../local-save.ts'
 import { type Recording, replay } from '../replay.ts'
 import { computeVectors, listNames } from '../vectors.ts'
 import { playAfterRestart } from './after-restart.ts'
@@ -46,6 +47,7 @@ async function main(): Promise<void> {
   write('openapi.json', openApiDocument(version, 'main'))
   write('names.json', listNames())
   write('vectors.json', await computeVectors(folder))
+  write('local-save.json', await recordLocalSave(folder))
   write('recording.json', await record(folder))
 
   const differences = await replay({ version: basename(target), folder })
