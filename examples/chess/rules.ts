@@ -1,4 +1,4 @@
-// The rules of chess. They run on the server, so a modified page cannot cheat.
+// The rules of chess. Online, they run on the server, so a modified page cannot cheat.
 import { Chess, type Color, DEFAULT_POSITION } from 'chess.js'
 import type { RulesContext, RulesEvent, RulesLogEntry, RulesOutcome } from 'gamemesh'
 import { type Answer, computerName, readLevel, type Task } from './shared/computer.ts'
@@ -91,7 +91,7 @@ function start(context: RulesContext): Step {
   const level = readLevel(settings)
   const computer = { userId: COMPUTER_ID, team: 1 - players[0].team, profile: { name: computerName(level) } }
   const seats = isAlone ? [players[0], computer] : players
-  const [white, black] = isFirstPlayerWhite(context) ? seats : seats.toReversed()
+  const [white, black] = isFirstPlayerWhite(context) ? seats : [seats[1], seats[0]]
 
   const state: State = {
     game: {

@@ -1,4 +1,4 @@
-// Runs in a worker thread, so that a search does not block the server.
+// Runs in a worker, so that a search blocks neither the server nor the page.
 import { Chess } from 'chess.js'
 import { ai } from 'js-chess-engine'
 import type { Answer, Task } from '../shared/computer.ts'

@@ -18,6 +18,10 @@ const MESSAGES: Messages = {
   unreachable: 'The server cannot be reached. Check your connection, and try again.',
 }
 
+export function errorCode(error: unknown): string | undefined {
+  return error instanceof GamemeshError ? error.code : undefined
+}
+
 export function isTemporary(error: unknown): boolean {
   if (!(error instanceof GamemeshError)) return false
 

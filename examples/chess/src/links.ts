@@ -6,6 +6,10 @@ export const watchedId = readParam('watch')
 export const inviteCode = () => readParam('join')
 export const gameId = () => readParam('game')
 
+/** A link to a fragment does not load the page again, so it needs no server. */
+export const OFFLINE_LINK = '#offline'
+export const isOfflinePage = () => location.hash === OFFLINE_LINK
+
 export const inviteLink = (code: string) => `${location.origin}/?join=${code}`
 export const spectatorLink = (matchId: string) => `${location.origin}/?watch=${matchId}`
 

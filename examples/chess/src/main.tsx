@@ -5,6 +5,7 @@ import type * as rules from '../rules.ts'
 import { describeError } from './errors.ts'
 import { followRematches } from './follow-rematches.ts'
 import { seat, watchedId } from './links.ts'
+import { OfflineSwitch } from './offline/offline-switch.tsx'
 import { PlayerApp } from './player-app.tsx'
 import { Failure } from './screens/failure.tsx'
 import { SpectatorApp } from './spectator-app.tsx'
@@ -12,7 +13,12 @@ import type { WatchedMatch } from './types.ts'
 import { Connecting } from './ui/page.tsx'
 
 const root = createRoot(document.body)
-const show = (app: ReactNode) => root.render(<StrictMode>{app}</StrictMode>)
+const show = (app: ReactNode) =>
+  root.render(
+    <StrictMode>
+      <OfflineSwitch>{app}</OfflineSwitch>
+    </StrictMode>,
+  )
 const watch = (match: WatchedMatch) => show(<SpectatorApp key={match.id} match={match} />)
 
 async function start() {

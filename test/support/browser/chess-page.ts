@@ -39,8 +39,12 @@ export class ChessPage {
     return this.page.getByRole('region', { name: section }).getByRole('link', { name })
   }
 
+  follow(link: string): Promise<void> {
+    return this.page.getByRole('link', { name: link }).click()
+  }
+
   goHome(): Promise<void> {
-    return this.page.getByRole('link', { name: 'My games' }).click()
+    return this.follow('My games')
   }
 
   /** One element for each half move that the server has accepted. */

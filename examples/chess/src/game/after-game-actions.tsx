@@ -1,13 +1,18 @@
 import { useMatch } from '@gamemesh/client/react'
 import { useAction } from '../hooks/use-action.ts'
-import type { Router } from '../router.ts'
 import type { ChessMatch } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
 
-export function AfterGameActions({ match, router }: { match: ChessMatch; router: Router }) {
+interface Props {
+  match: ChessMatch
+  onRematch: (next: ChessMatch) => void
+  onClose: () => void
+}
+
+export function AfterGameActions({ match, onRematch, onClose }: Props) {
   const isOffered = !!useMatch(match).rematch?.userIds.length
   const { run, isPending, error } = useAction({ lobby_closed: 'A rematch is no longer possible.' })
-  const rematch = () => run(match.rematch().then((next) => router.showDaily(next)))
+  const rematch = () => run(match.rematch().then(onRematch))
   // If the opponent has left, the computer takes their seat in the rematch.
   const label = match.left.length > 0 ? 'Play the computer' : 'Rematch'
 
@@ -24,7 +29,7 @@ export function AfterGameActions({ match, router }: { match: ChessMatch; router:
         <button className="button primary" disabled={isPending} onClick={rematch}>
           {isOffered ? 'Accept' : label}
         </button>
-        <button className="button" onClick={() => router.go()}>
+        <button className="button" onClick={onClose}>
           New game
         </button>
       </div>

@@ -1,9 +1,10 @@
 import type { Match } from '@gamemesh/client'
 import type { Color, Move } from 'chess.js'
-import type { ReactNode } from 'react'
+import { type ReactNode, use } from 'react'
 import { type Game, opposite } from '../../shared/game.ts'
 import { Board } from '../board/board.tsx'
 import { spectatorLink } from '../links.ts'
+import { ConnectionContext } from '../ui/page.tsx'
 import { ShareLink } from '../ui/share-link.tsx'
 import { MoveList } from './move-list.tsx'
 import { PauseNotice } from './pause-notice.tsx'
@@ -26,6 +27,7 @@ interface Props {
 /** Shows a game to a player or a spectator. */
 export function Table({ match, game, hasEnded, shownMoves, myColor, onMove, children }: Props) {
   const side = myColor ?? 'w'
+  const hasServer = use(ConnectionContext) !== 'offline'
 
   return (
     <div className="game">
@@ -44,14 +46,14 @@ export function Table({ match, game, hasEnded, shownMoves, myColor, onMove, chil
       <div className="panel">
         <Status game={game} myColor={myColor} hasEnded={hasEnded} />
         {children}
-        <PauseNotice match={match} />
+        {hasServer && <PauseNotice match={match} />}
         <MoveList history={game.history} shownMoves={shownMoves ?? game.history.length} />
         {hasEnded ? (
           <button className="button" onClick={() => downloadPgn(game)}>
             Download PGN
           </button>
         ) : (
-          <ShareLink label="Spectator link" url={spectatorLink(match.id)} />
+          hasServer && <ShareLink label="Spectator link" url={spectatorLink(match.id)} />
         )}
       </div>
     </div>

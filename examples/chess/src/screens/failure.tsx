@@ -1,5 +1,6 @@
 import { watchedId } from '../links.ts'
 import { Alert } from '../ui/alert.tsx'
+import { OfflineLink } from '../ui/offline-link.tsx'
 import { Page } from '../ui/page.tsx'
 
 export function Failure({ message }: { message: string }) {
@@ -11,6 +12,7 @@ export function Failure({ message }: { message: string }) {
         <button className="button primary" onClick={() => location.reload()}>
           Try again
         </button>
+        <OfflineLink />
         {watchedId && (
           <a className="button" href="/">
             Play a game

@@ -1,5 +1,5 @@
 import { useState } from 'react'
-import { type Level, LEVELS } from '../../shared/computer.ts'
+import type { Level } from '../../shared/computer.ts'
 import { MAX_NAME_LENGTH } from '../../shared/profile.ts'
 import {
   AGAINST_COMPUTER,
@@ -17,6 +17,8 @@ import type { Router } from '../router.ts'
 import type { ChessMatch, ChessSession, GameEntry } from '../types.ts'
 import { Alert } from '../ui/alert.tsx'
 import { Banner } from '../ui/banner.tsx'
+import { LevelButtons } from '../ui/level-buttons.tsx'
+import { OfflineLink } from '../ui/offline-link.tsx'
 import { TimeControlPicker } from './time-control-picker.tsx'
 
 const LIVE = { queue: LIVE_QUEUE, id: 'Live', label: 'right now' }
@@ -121,16 +123,12 @@ export function Home({ session, games, router, setIsLobbyHidden }: Props) {
           </button>
         </div>
 
-        <fieldset className="field" disabled={isPending}>
-          <legend>Or play the computer</legend>
-          <div className="buttons">
-            {LEVELS.map((level) => (
-              <button key={level} className="button" onClick={() => enter(playComputer(level))}>
-                {level}
-              </button>
-            ))}
-          </div>
-        </fieldset>
+        <LevelButtons
+          legend="Or play the computer"
+          disabled={isPending}
+          onChoose={(level) => enter(playComputer(level))}
+        />
+        <OfflineLink />
       </div>
 
       {games && <GameList games={games} userId={session.userId} router={router} />}

@@ -1,7 +1,13 @@
 import { createContext, type ReactNode } from 'react'
 import { Piece } from '../board/piece.tsx'
+import { OfflineLink } from './offline-link.tsx'
 
-const CONNECTION_LABELS = { connecting: 'Connecting…', live: 'Online', reconnecting: 'Reconnecting…' }
+const CONNECTION_LABELS = {
+  connecting: 'Connecting…',
+  live: 'Online',
+  reconnecting: 'Reconnecting…',
+  offline: 'Offline',
+}
 
 export type Connection = keyof typeof CONNECTION_LABELS
 
@@ -35,7 +41,10 @@ export function Page({ connection, navigation, children }: Props) {
 export function Connecting() {
   return (
     <Page connection="connecting">
-      <div className="spinner" />
+      <div className="connecting">
+        <div className="spinner" />
+        <OfflineLink />
+      </div>
     </Page>
   )
 }
