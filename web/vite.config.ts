@@ -48,7 +48,13 @@ const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
 
 export default defineConfig(({ mode }) => ({
   root: mode === 'cards' ? inFolder('../examples/cards') : import.meta.dirname,
-  resolve: { alias: { '@gamemesh/client': inFolder('../src/client/index.ts') } },
+  // Local play runs in browsers only as a bundle, which imports the compiled client. A page must use that same copy.
+  resolve: {
+    alias: {
+      '@gamemesh/client/local': inFolder('../dist/local/index.js'),
+      '@gamemesh/client': inFolder('../dist/client/index.js'),
+    },
+  },
   base: './',
   define: { IS_ON_SITE: mode === 'site' },
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },

@@ -1,70 +1,18 @@
-import type { Match, StateOf } from '@gamemesh/client'
-import { afterAnimations, animate } from './animations.ts'
-import { create, createCard, element, elementOf } from './dom.ts'
-import { displayName, MAX_NAME_LENGTH, nickname } from './names.ts'
+import type { GameSession } from '@gamemesh/client'
+import { afterAnimations } from './animations.ts'
+import { create, element, elementOf } from './dom.ts'
+import { MAX_NAME_LENGTH, nickname } from './names.ts'
 import { type Cards, startSession } from './player.ts'
-import type * as rules from './rules.js'
+import { type Game, nameOf, seating, show, showAway, showError, showMatch, showTable } from './table.ts'
 
-type Game = Match<Cards>
-type View = StateOf<Cards>
-type Screen = 'home' | 'searching' | 'lobby' | 'game' | 'result' | 'rematch'
-
-/** The players of the game on the screen. */
-let players: Game['players'] = []
-const nameOf = (userId: string) => (userId === me ? 'You' : displayName(userId, players))
-
-const suitDialog = elementOf(HTMLDialogElement, 'suits')
 const nameInput = elementOf(HTMLInputElement, 'name')
-const showError = (error: Error & { code?: string }) =>
-  error.code === 'match_ended' || (element('detail').textContent = error.message)
 const setHash = (hash = '') => history.replaceState(null, '', location.pathname + location.search + hash)
+const query = new URLSearchParams(location.search)
+let session: GameSession<Cards>
 let search = new AbortController()
 
-function show(screen: Screen, status: string, detail = '') {
-  document.body.dataset['screen'] = screen
-  element('status').textContent = status
-  element('detail').textContent = detail
-}
-
-function showAway() {
-  for (const seat of document.querySelectorAll<HTMLElement>('[data-user-id]')) {
-    const isAway = session.match?.away.includes(seat.dataset['userId'] ?? '')
-    seat.querySelector('.away')?.remove()
-    if (isAway) seat.append(create('small', { className: 'away', textContent: 'Away' }))
-  }
-}
-
-/** Without `play`, the cards are disabled. */
-function showTable({ hand, playable, opponents, top, suit, turn }: View, play?: (card: string) => unknown) {
-  const seats = opponents.map(({ userId, cards, isOpen = false }) => {
-    const ariaCurrent = String(!!play && userId === turn)
-    const seat = create('li', { ariaCurrent }, { userId, isOpen })
-    if (isOpen) seat.append(create('small', { textContent: 'Open seat' }))
-    seat.append(create('bdi', { textContent: nameOf(userId) }))
-    seat.append(create('span', { textContent: cards, role: 'img', ariaLabel: `Cards: ${cards}` }, { cards }))
-    return seat
-  })
-  const cards = hand.map((card) =>
-    createCard('button', card, { disabled: !play || !playable.includes(card), onclick: () => play?.(card) }),
-  )
-  element('opponents').replaceChildren(...seats)
-  element('hand').replaceChildren(...cards)
-  element('pile').replaceChildren(createCard('span', top, { role: 'img', ariaLabel: `Top card: ${top}` }))
-  element('suit').dataset['suit'] = suit
-  element('suit').ariaLabel = `Suit to follow: ${suit}`
-  element('draw').toggleAttribute('disabled', !play || turn !== me)
-  if (!play || turn !== me) suitDialog.close('')
-}
-
-function showGame(view: View, play?: (card: string) => unknown) {
-  const { turn, last } = view
-  const status = turn === me ? 'Your turn' : `${nameOf(turn)}’s turn`
-  show('game', status, last ? `${nameOf(last.userId)} ${last.action}.` : 'Match the suit or the rank.')
-  showTable(view, play)
-  showAway()
-}
-
 function showLobby({ host = '', rematchOf }: Game) {
+  const { me, players } = seating
   const rows = players.map(({ userId }) => {
     const row = create('li', {}, { userId, isHost: userId === host && !rematchOf })
     row.append(create('bdi', { textContent: nameOf(userId) }))
@@ -85,6 +33,7 @@ function showLobby({ host = '', rematchOf }: Game) {
 
 /** Keeps the result across a reload. */
 function saveResult(match: Game, reason: string, winner: string | undefined) {
+  const { me, players } = seating
   const cause =
     { left: 'You left the game.', removed: 'You missed too many turns.' }[reason] ?? 'The game expired.'
   const status = winner === me ? 'You win!' : winner ? `${nameOf(winner)} wins` : cause
@@ -96,7 +45,7 @@ function showResultOrHome() {
   const saved = JSON.parse(sessionStorage['result'] ?? 'null')
   if (!saved) return show('home', 'Be the first to run out of cards', 'Match the suit or the rank.')
 
-  players = saved.players
+  seating.players = saved.players
   if (saved.table) showTable(saved.table)
   show(saved.table ? 'result' : 'home', saved.status)
 }
@@ -109,43 +58,26 @@ function showRematchOffer(userIds: readonly string[]) {
 }
 
 function run(match: Game) {
-  const move = (next: rules.Move) =>
-    match.move(next).catch((error) => afterAnimations(() => showError(error)))
-  const play = (card: string) => {
-    if (!card.startsWith('8')) return move({ card })
-    suitDialog.returnValue = ''
-    suitDialog.onclose = () => suitDialog.returnValue && move({ card, suit: suitDialog.returnValue })
-    return suitDialog.showModal()
-  }
   const url = new URL(`#${match.code}`, location.href).href
   const copyLink = () => navigator.clipboard.writeText(url).then(() => 'The invite link is copied.')
   const share = async () => (navigator.share ? navigator.share({ url }).then(() => '') : copyLink())
   element('invite').onclick = async () => (element('detail').textContent = await share().catch(() => url))
   element('invite').hidden = !match.code
   Object.assign(element('code'), { href: url, textContent: match.code })
-  element('draw').onclick = () => move('draw')
   element('start').onclick = () => match.start().catch(showError)
   element('leave').onclick = () => match.leave().catch(showError)
   element('withdraw').onclick = element('leave').onclick
   element('rematch').onclick = () => match.rematch().catch(showError)
   setHash(match.code && `#${match.code}`)
-  const timer = setInterval(() => {
-    element('timer').setAttribute('value', String((match.state?.deadlineMs ?? 0) - (match.nowMs() ?? 0)))
-  }, 100)
 
+  const stopShowing = showMatch(match, session.userId)
   match.on('roster', (roster) => {
-    players = roster.players
+    seating.players = roster.players
     if (match.status === 'lobby') showLobby(match)
-    showAway()
-  })
-  const stopAnimating = match.on('log', ({ data }) => animate(data, me))
-  match.on('change', ({ state }) => {
-    const isWaiting = match.pendingMoves.length > 0
-    if (state) afterAnimations(() => showGame(state, isWaiting ? undefined : play))
+    showAway(match)
   })
   match.on('ended', ({ reason, result }) => {
-    clearInterval(timer)
-    stopAnimating()
+    stopShowing()
     setHash()
     // A player who withdraws from a rematch returns to the previous result.
     const isWithdrawal = match.rematchOf && !match.state
@@ -183,24 +115,33 @@ function route() {
   else session.joinLobby(target, options).catch(fail)
 }
 
+async function playOnline() {
+  const region = query.get('region')
+  session = await startSession(new URL('.', location.href).href, region ? { region } : {})
+  seating.me = session.userId
+
+  nameInput.value = sessionStorage['name'] ?? ''
+  nameInput.placeholder = nickname(session.userId)
+  nameInput.maxLength = MAX_NAME_LENGTH
+  nameInput.onchange = changeName
+
+  const showRegion = () => (element('connection').textContent = `Region: ${session.region}`)
+  session.on('connection', ({ status }) => {
+    document.body.dataset['connection'] = status
+    if (status === 'live') showRegion()
+    else element('connection').textContent = 'Reconnecting…'
+  })
+  session.on('moved', showRegion)
+  session.on('ended', () => showError(new Error('The session has ended. Reload the page.')))
+  session.on('match', run)
+  addEventListener('hashchange', route)
+  route()
+}
+
 addEventListener('error', ({ error }) => showError(error))
-const region = new URLSearchParams(location.search).get('region')
-const session = await startSession(new URL('.', location.href).href, region ? { region } : {})
-const me = session.userId
 
-nameInput.value = sessionStorage['name'] ?? ''
-nameInput.placeholder = nickname(me)
-nameInput.maxLength = MAX_NAME_LENGTH
-nameInput.onchange = changeName
-
-const showRegion = () => (element('connection').textContent = `Region: ${session.region}`)
-session.on('connection', ({ status }) => {
-  document.body.dataset['connection'] = status
-  if (status === 'live') showRegion()
-  else element('connection').textContent = 'Reconnecting…'
-})
-session.on('moved', showRegion)
-session.on('ended', () => showError(new Error('The session has ended. Reload the page.')))
-session.on('match', run)
-addEventListener('hashchange', route)
-route()
+// Pass and play needs no session, and an online game downloads neither the rules nor the engine.
+const playerCount = Number(query.get('players'))
+if ([2, 3, 4].includes(playerCount))
+  import('./pass-and-play.ts').then(({ passAndPlay }) => passAndPlay(playerCount)).catch(showError)
+else playOnline().catch(showError)

@@ -78,7 +78,7 @@ export function moves({ turn, playable }, me) {
 function chooseMove({ hand, playable }) {
   const ordinaryCards = hand.filter((card) => rankOf(card) !== '8')
   const countSuit = (card = '') => ordinaryCards.filter((other) => suitOf(other) === suitOf(card)).length
-  const longestSuitFirst = ordinaryCards.toSorted((a, b) => countSuit(b) - countSuit(a))
+  const longestSuitFirst = [...ordinaryCards].sort((a, b) => countSuit(b) - countSuit(a))
 
   // An 8 always fits, so the computer saves it until nothing else does.
   const card = longestSuitFirst.find((other) => playable.includes(other)) ?? playable[0]

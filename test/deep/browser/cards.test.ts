@@ -311,6 +311,107 @@ it('[GAME-842, GAME-863] shows a name with HTML as text, keeps it through a with
   expect(await friendFlights()).toEqual(['back', friendCard, '8 of hearts'])
 })
 
+async function expectCovered(page: Page, text: string | RegExp): Promise<void> {
+  await status(page, text)
+  expect(await page.locator('#hand *, #flights *').count()).toBe(0)
+}
+
+async function uncover(page: Page): Promise<string[]> {
+  await page.getByRole('button', { name: /^Show Player/ }).click()
+  await status(page, 'Your turn')
+  return (await readScreen(page)).hand
+}
+
+/** Stops the clock, so that no turn times out on a busy machine, and fixes the secret that deals the cards. */
+async function newDevice() {
+  const device = await browser.newContext({ ...PHONE, reducedMotion: 'reduce' })
+  await device.clock.install({ time: 0 })
+  await device.clock.pauseAt(3_600_000)
+  await device.addInitScript('let calls = 0; crypto.getRandomValues = (bytes) => bytes.fill(++calls)')
+  return device
+}
+
+it('[GAME-1875] pass and play covers the hands after a move, a reload and a timeout, and finishes offline', async () => {
+  const device = await newDevice()
+  const page = await device.newPage()
+  const urls: string[] = []
+  page.on('request', (request) => urls.push(request.url()))
+  await page.goto(`${main.url}/cards?region=us`)
+  expect(urls.join()).not.toContain('pass-and-play')
+  await page.getByRole('link', { name: '3 players' }).click()
+  await expectCovered(page, 'Pass to Player 1')
+  expect(urls.join()).toContain('pass-and-play')
+
+  const firstHand = await uncover(page)
+  await page.emulateMedia({ reducedMotion: 'no-preference' })
+  await click(page, 'Draw')
+  await page.locator('#flights [data-rank]').waitFor()
+  await status(page, 'Your turn')
+  await device.clock.runFor(1_000)
+  await expectCovered(page, 'Pass to Player 2')
+  await device.clock.fastForward(21_000)
+  await expectCovered(page, 'Player 2 ran out of time.')
+
+  await page.emulateMedia({ reducedMotion: 'reduce' })
+  const thirdHand = await uncover(page)
+  expect(thirdHand.filter((card) => firstHand.includes(card))).toEqual([])
+  await page.reload()
+  await expectCovered(page, 'Pass to Player 3')
+  await device.setOffline(true)
+  expect(await uncover(page)).toEqual(thirdHand)
+  await device.clock.fastForward(21_000)
+  await expectCovered(page, 'Pass to Player 1')
+
+  while (!(await readScreen(page)).status.endsWith('wins')) {
+    // The rate limit on moves needs time to pass.
+    await device.clock.fastForward(1_000)
+    await uncover(page)
+    await playCardOrDraw(page)
+    await expectCovered(page, /^Pass to|wins$/)
+  }
+  await click(page, 'Play again')
+  expect(await uncover(page)).toHaveLength(5)
+
+  // Everyone walks away, so computers take the seats one by one.
+  for (let turn = 0; turn < 12; turn++) await device.clock.fastForward(21_000)
+  await expectCovered(page, /Computer \d wins/)
+  await device.setOffline(false)
+  await page.reload()
+  await expectCovered(page, /Computer \d wins/)
+})
+
+it('[GAME-1876] pass and play offers a way on from a damaged save, another tab and full storage', async () => {
+  const device = await newDevice()
+  const [page, otherTab] = [await device.newPage(), await device.newPage()]
+  await page.goto(`${main.url}/health`)
+  await page.evaluate("localStorage['gamemesh-save:cards-2'] = '{'")
+  await page.goto(`${main.url}/cards?players=2`)
+  await expectCovered(page, 'The saved game is damaged')
+  await click(page, 'Start a new game')
+  await uncover(page)
+
+  await otherTab.goto(page.url())
+  await uncover(otherTab)
+  await click(otherTab, 'Draw')
+  await expectCovered(page, 'opened in another tab')
+  await otherTab.close()
+  await click(page, 'Continue here')
+  await expectCovered(page, 'Pass to Player 2')
+
+  await uncover(page)
+  await page.evaluate(
+    "void (Storage.prototype.setItem = () => { throw new DOMException('', 'QuotaExceededError') })",
+  )
+  await click(page, 'Draw')
+  await expectCovered(page, 'the storage is full')
+  await click(page, 'Start a game without saving')
+  await uncover(page)
+  await click(page, 'Draw')
+  await expectCovered(page, 'Pass to Player 2')
+  await device.clock.resume()
+  await expectAccessible(page)
+})
+
 it.each([
   [null, 'Ann'],
   [{ name: { length: 1 } }, 'Ann'],
