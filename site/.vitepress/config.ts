@@ -52,6 +52,10 @@ export default defineConfig({
 
   vite: {
     publicDir: join(SITE, 'public'),
+    // `npm run setup` builds this bundle for the game on the first page.
+    resolve: { alias: { '@gamemesh/client/local': join(SITE, '../dist/local/index.js') } },
+    // Vite would find the repository's version of this dependency of Vue, and Node would then load another one.
+    ssr: { noExternal: ['entities'] },
     plugins: [
       resolveVueFromSite,
       llmsText({

@@ -11,6 +11,8 @@ export const repository = name && `${server}/${name}`
 
 export const markdown: MarkdownOptions = {
   anchor: { slugify: (heading) => slug(heading) },
+  // The default themes have too little contrast on the background of a code block.
+  theme: { light: 'github-light-high-contrast', dark: 'github-dark-default' },
   // Otherwise, text in braces would become HTML attributes.
   attrs: { disable: true },
   config: (md) => md.use(resolveLinks).use(showCodeTitles).use(labelCells).use(keepBracesInCode),

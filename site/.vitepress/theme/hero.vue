@@ -1,6 +1,10 @@
 <script setup lang="ts">
 import { useData } from 'vitepress'
 import { VPButton } from 'vitepress/theme-without-fonts'
+import { defineAsyncComponent } from 'vue'
+
+// Every page loads the theme, but only this one needs the game and its engine.
+const Game = defineAsyncComponent(() => import('../../game/game.vue'))
 
 const { site } = useData()
 const PICTURE_TEXT =
@@ -9,8 +13,8 @@ const PICTURE_TEXT =
 
 <template>
   <header class="hero">
-    <div>
-      <img src="../../../docs/logo.svg" width="250" height="60" :alt="site.title" />
+    <div class="pitch">
+      <img src="../../../docs/logo.svg" width="175" height="42" :alt="site.title" />
       <h1>{{ site.description }}</h1>
       <p>
         Write your turn-based game's rules in TypeScript, and run them on your own servers. Gamemesh finds
@@ -18,46 +22,68 @@ const PICTURE_TEXT =
       </p>
       <VPButton text="Get started" href="/start/quick-start" size="big" />
     </div>
-    <img class="picture for-light" src="../../../docs/pictures/failover-light.png" :alt="PICTURE_TEXT" />
-    <img class="picture for-dark" src="../../../docs/pictures/failover-dark.png" :alt="PICTURE_TEXT" />
+    <Game />
+    <img
+      class="picture for-light"
+      loading="lazy"
+      src="../../../docs/pictures/failover-light.png"
+      :alt="PICTURE_TEXT"
+    />
+    <img
+      class="picture for-dark"
+      loading="lazy"
+      src="../../../docs/pictures/failover-dark.png"
+      :alt="PICTURE_TEXT"
+    />
   </header>
 </template>
 
 <style scoped>
 .hero {
   display: grid;
-  gap: 40px;
-  align-items: center;
+  grid-template-columns: minmax(0, 1fr);
+  gap: 24px;
   max-width: 1280px;
   margin: 0 auto;
-  padding: 32px 24px 8px;
+  padding: 8px 24px;
 
   @media (min-width: 640px) {
-    padding: 48px 48px 16px;
+    padding: 24px 48px 16px;
   }
 
   @media (min-width: 960px) {
-    grid-template-columns: 5fr 6fr;
-    padding: 64px 64px 24px;
+    padding-inline: 64px;
+  }
+}
+
+@media (min-width: 960px) {
+  .pitch {
+    display: grid;
+    grid-template-columns: 1fr auto;
+    column-gap: 64px;
+    align-items: center;
   }
 }
 
 h1 {
-  margin-top: 20px;
-  font-size: clamp(30px, 4vw, 44px);
+  grid-column: 1 / -1;
+  margin-top: 12px;
+  font-size: clamp(24px, 3.2vw, 40px);
   font-weight: 700;
   line-height: 1.15;
   letter-spacing: -0.02em;
 }
 
 p {
-  margin: 16px 0 28px;
+  margin: 12px 0;
   color: var(--vp-c-text-2);
-  font-size: 18px;
+  font-size: clamp(15px, 2vw, 18px);
   line-height: 1.55;
 }
 
 .picture {
+  width: min(100%, 760px);
+  margin: 24px auto 0;
   border: 1px solid var(--vp-c-divider);
   border-radius: 12px;
   box-shadow: var(--vp-shadow-3);

@@ -19,11 +19,11 @@ export async function expectAccessibleInBothThemes(page: Page): Promise<void> {
   await page.emulateMedia({ colorScheme: 'light' })
 }
 
-async function findViolations(page: Page, options: object = {}): Promise<string[]> {
+export async function findViolations(page: Page, options: object = {}, selector?: string): Promise<string[]> {
   if (!(await page.evaluate("'axe' in window"))) await page.evaluate(AXE)
 
   // Without `resultTypes`, axe also describes every element that passes, which is slow.
   return page.evaluate(`axe
-    .run(${JSON.stringify({ ...options, resultTypes: ['violations'] })})
+    .run(${selector ? JSON.stringify(selector) : 'document'}, ${JSON.stringify({ ...options, resultTypes: ['violations'] })})
     .then(({ violations }) => violations.map(({ id, nodes }) => id + ': ' + nodes[0].html))`)
 }
