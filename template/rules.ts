@@ -1,4 +1,5 @@
-// The rules of Four in a Row. They run on the server, so a modified page cannot cheat.
+// The rules of Four in a Row. Online, they run on the server, so a modified page cannot cheat.
+// Offline, they run in the page, so anyone can read this file.
 import type { RulesContext, RulesEvent, RulesOutcome } from 'gamemesh'
 
 const COLUMNS = 7
@@ -131,7 +132,9 @@ function chooseColumn({ board, turn }: State, random: () => number): number {
 }
 
 function withDisc(board: Board, column: number, seat: number): Board {
-  return board.with(column, board[column].with(board[column].indexOf(null), seat))
+  const next = board.map((cells) => [...cells])
+  next[column][next[column].indexOf(null)] = seat
+  return next
 }
 
 function finish(state: State, result: Result): Outcome {

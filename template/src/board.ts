@@ -6,10 +6,13 @@ const board = element('board')
 /** Updates the existing elements, so that the keyboard focus stays and only new discs are animated. */
 export function drawBoard(view: View, play: (column: number) => unknown) {
   if (board.childElementCount === 0)
-    board.append(...view.board.map((cells, column) => createColumn(column, cells.length, play)))
+    board.append(...view.board.map((cells, column) => createColumn(column, cells.length)))
 
   for (const [column, cells] of view.board.entries()) {
-    const button = board.children[column]
+    const button = board.children[column] as HTMLElement
+    button.onclick = () => {
+      if (button.getAttribute('aria-disabled') === 'false') play(column)
+    }
     button.setAttribute('aria-disabled', String(!view.playableColumns.includes(column)))
     button.setAttribute('aria-description', describeColumn(cells, view.mySeat))
 
@@ -27,17 +30,16 @@ export function disableBoard() {
   for (const button of board.children) button.setAttribute('aria-disabled', 'true')
 }
 
-export function clearBoard() {
-  board.replaceChildren()
+/** Clears the board, unless it already shows this match from the other player's seat. */
+export function prepareBoard(matchId: string) {
+  if (board.dataset.match !== matchId) board.replaceChildren()
+  board.dataset.match = matchId
 }
 
-function createColumn(column: number, rows: number, play: (column: number) => unknown): HTMLElement {
+function createColumn(column: number, rows: number): HTMLElement {
   const button = document.createElement('button')
   button.setAttribute('aria-label', `Column ${column + 1}`)
   button.append(...Array.from({ length: rows }, () => document.createElement('span')))
-  button.onclick = () => {
-    if (button.getAttribute('aria-disabled') === 'false') play(column)
-  }
   return button
 }
 

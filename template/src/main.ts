@@ -2,6 +2,7 @@ import { connect, GamemeshError, type GameSession, loginAsGuest, type SessionEve
 import type * as rules from '../rules.ts'
 import { findUnseenResult, markSeenAtEnd } from './last-result.ts'
 import { showMatch } from './match.ts'
+import { startMode } from './modes.ts'
 import { element, showConnection, showError, showScreen } from './screen.ts'
 
 const query = new URLSearchParams(location.search)
@@ -9,7 +10,10 @@ const query = new URLSearchParams(location.search)
 // A browser keeps one guest for each seat, so /?seat=2 is a second player.
 const seat = Number(query.get('seat')) || 1
 
-async function start() {
+const search = new AbortController()
+let pendingSearch: Promise<unknown> | undefined
+
+async function playOnline() {
   const guest = await loginAsGuest(location.origin, { key: String(seat) })
   const client = await connect(location.origin, { token: guest.token })
   const session = await client.start<typeof rules>(guest.userId)
@@ -41,11 +45,19 @@ async function findMatch(session: GameSession) {
   showScreen('waiting', 'Looking for an opponent…', 'If nobody joins, you play the computer.')
 
   try {
-    await session.play('duel')
+    pendingSearch = session.play('duel', { signal: search.signal })
+    await pendingSearch
   } catch (error) {
+    if (search.signal.aborted) return
     if (error instanceof GamemeshError && error.code === 'ticket_timed_out') await findMatch(session)
     else if (!session.match) throw error
   }
+}
+
+async function leaveQueue() {
+  search.abort()
+  // The search rejects once the server has canceled its ticket.
+  await pendingSearch?.catch(() => {})
 }
 
 function handleSessionEnd(reason: SessionEvents['ended']['reason']) {
@@ -59,4 +71,4 @@ function handleSessionEnd(reason: SessionEvents['ended']['reason']) {
 element('next-seat').setAttribute('href', `?seat=${seat + 1}`)
 element('retry').onclick = () => location.reload()
 
-start().catch(showError)
+startMode(playOnline, leaveQueue).catch(showError)

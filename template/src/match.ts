@@ -1,44 +1,69 @@
 import type { GamemeshError, Match } from '@gamemesh/client'
 import type * as rules from '../rules.ts'
-import { clearBoard, disableBoard, drawBoard } from './board.ts'
+import { disableBoard, drawBoard, prepareBoard } from './board.ts'
 import { element, showScreen } from './screen.ts'
 
-/** Keeps the page up to date until the match ends. */
-export function showMatch(match: Match<typeof rules>, me: string) {
-  const countdown = setInterval(() => showCountdown(match), 100)
-  clearBoard()
+const COLORS = ['Red', 'Yellow']
+
+let countdown: number | undefined
+
+/** Keeps the page up to date until the match ends, online or offline. */
+export function showMatch(match: Match<typeof rules>, me: string, isPassAndPlay = false) {
+  clearInterval(countdown)
+  countdown = window.setInterval(() => showCountdown(match), 100)
+  let names = { mine: 'You', theirs: 'Opponent' }
+  prepareBoard(match.id)
   element('resign').onclick = () => match.leave().catch(showRejection)
 
   match.on('change', ({ state: view }) => {
     if (!view) return
 
-    element('me').dataset.seat = String(view.mySeat)
-    element('opponent').dataset.seat = String(1 - view.mySeat)
-    drawBoard(view, (column) => match.move(column).catch(showRejection))
-    showOpponent(match, me)
+    // Two players at one screen are named after their discs, because "you" could mean either of them.
+    if (isPassAndPlay) names = { mine: COLORS[view.mySeat], theirs: COLORS[1 - view.mySeat] }
+    else if (view.hasComputer) names.theirs = 'Computer'
 
-    const status = match.turn.includes(me) ? 'Your turn' : `${opponentName(match)}’s turn`
+    drawBoard(view, (column) => match.move(column).catch(showRejection))
+    showPlayers()
+
+    const mover = match.turn.includes(me) ? names.mine : names.theirs
+    const status = mover === 'You' ? 'Your turn' : `${mover}’s turn`
     showScreen('playing', status, `Line up four discs to ${view.hasComputer ? 'beat the computer' : 'win'}.`)
   })
 
-  match.on('roster', () => showOpponent(match, me))
+  match.on('roster', showPlayers)
 
   match.on('ended', ({ reason, result }) => {
-    clearInterval(countdown)
     disableBoard()
 
-    if (result) showResult(result, me)
-    else if (reason === 'left') showScreen('result', 'You lose', 'You resigned.')
+    if (result?.winner === null) showScreen('result', 'Draw', 'The board is full.')
+    else if (result) showWinner(result.winner === me, result.reason)
+    else if (reason === 'left') showWinner(false, 'resigned')
     else showScreen('result', 'Game over', 'The match ended without a result.')
   })
+
+  function showPlayers() {
+    if (!match.state) return
+
+    const { mySeat } = match.state
+    const isAway = match.away.some((userId) => userId !== me)
+    // In pass-and-play, the names stay in place when the turn passes.
+    const [myLabel, theirLabel] = isPassAndPlay && mySeat === 1 ? ['opponent', 'me'] : ['me', 'opponent']
+    showPlayer(myLabel, mySeat, names.mine)
+    showPlayer(theirLabel, 1 - mySeat, isAway ? 'Away' : names.theirs)
+  }
+
+  function showWinner(hasWon: boolean, reason: rules.Result['reason']) {
+    const [winner, loser] = hasWon ? [names.mine, names.theirs] : [names.theirs, names.mine]
+
+    if (isPassAndPlay) showScreen('result', `${winner} wins!`, describeLoss(loser, reason))
+    else if (hasWon) showScreen('result', 'You win!', describeLoss('Your opponent', reason))
+    else showScreen('result', 'You lose', describeLoss('You', reason))
+  }
 }
 
-function opponentName(match: Match<typeof rules>): string {
-  return match.state?.hasComputer ? 'Computer' : 'Opponent'
-}
-
-function showOpponent(match: Match<typeof rules>, me: string) {
-  element('opponent').textContent = match.away.some((userId) => userId !== me) ? 'Away' : opponentName(match)
+function showPlayer(id: string, seat: number, name: string) {
+  element(id).dataset.seat = String(seat)
+  element(id).textContent = name
 }
 
 /** Reaching the deadline is not final: just after a reconnect, the server can give back the time of an outage. */
@@ -52,17 +77,10 @@ function showCountdown(match: Match<typeof rules>) {
   element('timer').classList.toggle('urgent', seconds <= 10)
 }
 
-function showResult({ winner, reason }: rules.Result, me: string) {
-  const loser = winner === me ? 'Your opponent' : 'You'
-  const details = {
-    line: 'Four in a row.',
-    draw: 'The board is full.',
-    timeout: `${loser} ran out of time.`,
-    resigned: `${loser} resigned.`,
-  }
-
-  if (winner === null) showScreen('result', 'Draw', details[reason])
-  else showScreen('result', winner === me ? 'You win!' : 'You lose', details[reason])
+function describeLoss(loser: string, reason: rules.Result['reason']): string {
+  if (reason === 'timeout') return `${loser} ran out of time.`
+  if (reason === 'resigned') return `${loser} resigned.`
+  return 'Four in a row.'
 }
 
 function showRejection(error: GamemeshError) {

@@ -28,6 +28,9 @@ const DELETE_NEWER_APIS = `
   for (const name of ['ariaDescription', 'ariaDisabled', 'ariaLabel']) delete Element.prototype[name]
   delete Promise.withResolvers`
 
+/** One string from the rules, and one from the engine. */
+const LOCAL_ONLY_TEXTS = ['You cannot play that column.', 'gamemesh-save:']
+
 let folder: string
 let game: string
 let browser: Browser
@@ -75,6 +78,10 @@ it('[GAME-620] npm run dev lets both seats play', async () => {
   await drop(second, 2)
 
   expect(await discs(second).count()).toBe(2)
+
+  // If Vite discovered the engine only now, it would bundle it and reload every page.
+  const bundled = readFileSync(join(game, 'node_modules/.vite/deps/_metadata.json'), 'utf8')
+  expect(bundled).toContain('@gamemesh/client/local')
 })
 
 describe('npm start', () => {
@@ -112,7 +119,7 @@ describe('npm start', () => {
     await phone.getByText('Reconnecting…').waitFor()
     expect(await phone.getByRole('timer').isVisible()).toBe(false)
     server = await start()
-    await phone.getByText('Online').waitFor()
+    await phone.getByText(/^Online$/).waitFor()
     await phone.getByRole('timer').waitFor()
 
     await playRound()
@@ -138,6 +145,72 @@ describe('npm start', () => {
     // The guest must not enter the queue, which other tests use.
     await page.route('**/game/start', () => {})
     await Promise.all([page.waitForRequest('**/game/start'), button(page, 'Try again').click()])
+  })
+
+  it('[GAME-1860, GAME-1861] a player leaves the queue, loads the rules only then, and plays the computer through a reload', async () => {
+    const page = await newPage()
+    const scripts: string[] = []
+    await page.addInitScript(DELETE_NEWER_APIS)
+    await page.route('**/*.js', async (route) => {
+      const response = await route.fetch()
+      scripts.push(await response.text())
+      await route.fulfill({ response })
+    })
+    const [queued] = await Promise.all([page.waitForResponse('**/ticket'), page.goto(url)])
+    const { authorization = '' } = await queued.request().allHeaders()
+    await takeScreenshots([page], 'modes')
+    for (const text of LOCAL_ONLY_TEXTS) expect(scripts.join()).not.toContain(text)
+
+    await button(page, 'Play offline').click()
+    await drop(page, 1)
+    for (const text of LOCAL_ONLY_TEXTS) expect(scripts.join()).toContain(text)
+    const ticket = await fetch(queued.url(), { headers: { authorization } })
+    expect(await ticket.json()).toMatchObject({ status: 'canceled' })
+
+    await status(page, 'Your turn')
+    const count = await discs(page).count()
+    await page.reload()
+    await status(page, 'Your turn')
+    expect(await discs(page).count()).toBe(count)
+
+    await button(page, 'Resign').click()
+    await status(page, 'You lose')
+    await page.reload()
+    await button(page, 'Play again').click()
+    await drop(page, 1)
+  })
+
+  it('[GAME-1861] two players share a phone through a reload, although the API is unreachable', async () => {
+    const page = await newPage(PHONE)
+    await page.route('**/game/**', (route) => route.abort())
+    await page.goto(url)
+    await takeScreenshots([page], 'modes-phone')
+    await button(page, 'Pass and play').click()
+
+    for (const round of [1, 2, 3]) {
+      await status(page, 'Red’s turn')
+      await button(page, 'Column 1').press('Enter')
+      await status(page, 'Yellow’s turn')
+      expect(await page.locator(':focus').getAttribute('aria-label')).toBe('Column 1')
+      if (round === 2) await page.reload()
+      await button(page, 'Column 2').click()
+    }
+    await status(page, 'Red’s turn')
+    await takeScreenshots([page], 'pass-and-play')
+    await button(page, 'Column 1').click()
+    await status(page, 'Red wins!')
+    expect(await discs(page).count()).toBe(7)
+
+    await button(page, 'Play again').click()
+    await status(page, 'Red’s turn')
+    expect(await discs(page).count()).toBe(0)
+    await button(page, 'Resign').click()
+    await status(page, 'Yellow wins!')
+    await page.reload()
+    await page.getByText('Red resigned.').waitFor()
+
+    await button(page, 'Play online').click()
+    await button(page, 'Play offline').waitFor()
   })
 
   it("[GAME-620] the server requires tokens, and commands find the project's store", async () => {

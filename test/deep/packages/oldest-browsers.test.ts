@@ -67,6 +67,7 @@ beforeAll(async () => {
     .filter((guide) => read(guide).includes(' title="src/'))
     .map((guide) => join(cleanup.use(followGuide(guide)).folder, 'src'))
   const files = [folder, join(ROOT, 'src/client'), join(ROOT, 'template/src'), ...pages].flatMap(sourcesIn)
+  files.push(join(ROOT, 'template/rules.ts'))
 
   const tool = join(installTool('browser-compat', folder), 'find-unsupported.js')
   const { findUnsupported } = await import(pathToFileURL(tool).href)

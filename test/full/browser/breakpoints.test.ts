@@ -92,7 +92,11 @@ it(
     expect(await inspector.read('task')).toEqual({ column: 1 })
     await inspector.resume()
     await answered(1)
-    for (const seat of [first, second]) await seat.locator('body').getByText('Online').waitFor()
+    for (const seat of [first, second])
+      await seat
+        .locator('body')
+        .getByText(/^Online$/)
+        .waitFor()
     await drop(first, 1)
     await status(second, 'Your turn')
     expect(reloads).toBe(0)

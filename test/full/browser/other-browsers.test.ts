@@ -80,6 +80,32 @@ describe.each([
     expect(await tab.evaluate('problems')).toBe('')
   })
 
+  it('[GAME-1861] plays both offline modes through a reload', async () => {
+    await using cleanup = new AsyncDisposableStack()
+    const tab = await open(cleanup, folder)
+    const { url } = await startSoloMatch(cleanup, folder, tab)
+    const readBoard = () => tab.evaluate(`${query('#board')}.innerHTML`)
+
+    await tab.goto(`${url}/?seat=2`)
+    await click(tab, '#play-offline')
+    await waitForText(tab, 'header', /Play online/)
+    await waitForText(tab, '#status', /Your turn/)
+    await playRound(tab)
+    const board = await readBoard()
+    await tab.goto(`${url}/?local=computer`)
+    await waitForText(tab, '#status', /Your turn/)
+    expect(await readBoard()).toBe(board)
+    await playRound(tab)
+
+    for (const column of [1, 2, 1, 2, 1, 2, 1]) {
+      if (column === 1) await tab.goto(`${url}/?local=pass`)
+      await waitForText(tab, '#status', column === 1 ? /Red’s turn/ : /Yellow’s turn/)
+      await click(tab, `[aria-label="Column ${column}"]`)
+      await waitForText(tab, '#status', column === 1 ? /Yellow’s turn|wins/ : /Red’s turn/)
+    }
+    await waitForText(tab, '#status', /Red wins!/)
+  })
+
   it('[GAME-1300] opens every page of the console', async () => {
     await using cleanup = new AsyncDisposableStack()
     const tab = await open(cleanup, folder)

@@ -12,6 +12,7 @@ import {
   drop,
   inTurnOrder,
   openTwoTabs,
+  playUntilEnd,
   shell,
   startServing,
   status,
@@ -151,16 +152,7 @@ it('[GAME-901] a lone visitor plays the computer, resigns without a cooldown, an
   await status(page, 'You lose')
 
   await button(page, 'Play again').click()
-  await status(page, 'Your turn')
-  while (await button(page, 'Resign').isVisible()) {
-    const count = await discs(page).count()
-    await page.getByRole('button', { name: 'Column', disabled: false }).first().click()
-    await discs(page).nth(count).waitFor()
-    await page
-      .getByRole('status')
-      .getByText(/^(You|Draw)/)
-      .waitFor()
-  }
+  await playUntilEnd(page)
   expect(await page.locator('#detail').innerText()).toMatch(/Four in a row|The board is full/)
 })
 

@@ -82,6 +82,20 @@ export async function drop(seat: Seat, column: number): Promise<void> {
   await discs(seat).nth(count).waitFor()
 }
 
+/** Plays the first open column until the game against the computer ends. */
+export async function playUntilEnd(seat: Seat): Promise<void> {
+  await status(seat, 'Your turn')
+  while (await button(seat, 'Resign').isVisible()) {
+    const count = await discs(seat).count()
+    await seat.getByRole('button', { name: 'Column', disabled: false }).first().click()
+    await discs(seat).nth(count).waitFor()
+    await seat
+      .getByRole('status')
+      .getByText(/^(You|Draw)/)
+      .waitFor()
+  }
+}
+
 export async function openSeats(page: Page, url: string): Promise<[Seat, Seat]> {
   await page.goto(`${url}/seats`)
   const seat = (index: number) => page.locator('iframe').nth(index).contentFrame()

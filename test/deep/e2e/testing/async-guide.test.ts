@@ -39,7 +39,8 @@ it('[DOC-995] the project has no type errors', () => {
     JSON.stringify({
       extends: './tsconfig.json',
       compilerOptions: { paths, exactOptionalPropertyTypes: true },
-      exclude: ['vite.config.ts'],
+      // The guide deletes the files for offline play.
+      exclude: ['vite.config.ts', 'src/local.ts', 'src/modes.ts'],
     }),
   )
 

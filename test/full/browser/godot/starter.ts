@@ -1,10 +1,11 @@
 // Runs the starter's game on one server or on three. The starter keeps no log, so this copy adds one.
-import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runGamemesh } from '#support/e2e/gamemesh-process.ts'
 import { requireTwoPlayers, shell } from '#support/browser/generated-game.ts'
 import { ROOT } from '#support/project-files.ts'
 import { eventually } from '#support/eventually.ts'
+import { linkPackages } from '#support/guide-project.ts'
 import { freePorts } from '#support/ports.ts'
 import { ServerProcess } from '#support/server-process.ts'
 
@@ -35,10 +36,7 @@ export async function buildStarter(folder: string): Promise<void> {
     writeFileSync(path(name), readFileSync(path(name), 'utf8').replace(pattern, replacement))
 
   cpSync(join(ROOT, 'template'), folder, { recursive: true })
-  mkdirSync(path('node_modules/@gamemesh'), { recursive: true })
-  symlinkSync(ROOT, path('node_modules/gamemesh'))
-  symlinkSync(join(ROOT, 'dist/client'), path('node_modules/@gamemesh/client'))
-  symlinkSync(join(ROOT, 'node_modules/vite'), path('node_modules/vite'))
+  linkPackages(path('node_modules'))
 
   requireTwoPlayers(folder)
   renameSync(path('rules.ts'), path('starter-rules.ts'))
