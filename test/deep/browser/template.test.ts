@@ -164,6 +164,7 @@ describe('npm start', () => {
     await button(page, 'Play offline').click()
     await drop(page, 1)
     for (const text of LOCAL_ONLY_TEXTS) expect(scripts.join()).toContain(text)
+    expect(scripts.join()).toContain('Copyright')
     const ticket = await fetch(queued.url(), { headers: { authorization } })
     expect(await ticket.json()).toMatchObject({ status: 'canceled' })
 

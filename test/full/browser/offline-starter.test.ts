@@ -99,6 +99,7 @@ it('[GAME-1862] a player continues after a second tab, a damaged save and full s
     throw new DOMException('', 'QuotaExceededError')
   })`)
   await button(page, 'Column 1').click()
+  await status(page, 'You cannot play right now')
   await page.getByText('the storage is full').waitFor()
   await takeScreenshots([page], 'save-failed')
   await button(page, 'New game without saving').click()
