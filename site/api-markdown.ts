@@ -89,8 +89,8 @@ function declaration(item: DeclarationReflection): string[] {
     prose(comment?.summary),
     ...constructors.flatMap((signature) => callable(`new ${name}`, signature)),
     fieldTable(fields, variable),
-    ...methods.flatMap(({ name: method, signatures: overloads = [] }) => {
-      const path = `${variable}${method}`.replace('.[', '[Symbol.')
+    ...methods.flatMap(({ name: method, flags, signatures: overloads = [] }) => {
+      const path = `${flags.isStatic ? `${name}.` : variable}${method}`.replace('.[', '[Symbol.')
       return [
         `### ${path.replace('[', '\\[')}()`,
         ...overloads.flatMap((signature) => callable(path, signature)),

@@ -34,7 +34,11 @@ const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
   cards: {
     outDir: inFolder('../dist/web'),
     modulePreload: { polyfill: false },
-    rolldownOptions: { input: inFolder('../examples/cards/cards.html') },
+    // The code for pass-and-play has license notices.
+    rolldownOptions: {
+      input: inFolder('../examples/cards/cards.html'),
+      output: { comments: { legal: true } },
+    },
   },
   /** The Lab on the documentation site, where it has no server. */
   site: {

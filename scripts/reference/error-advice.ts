@@ -291,7 +291,7 @@ export const CLIENT_ADVICE: Readonly<Record<string, Advice>> = {
     'If the player agrees, pass `resume: false` to replace it with a new match.',
   ],
   save_incompatible: [
-    "The save of a local game comes from other rules, or from a much newer Gamemesh. The error's `cause` has the details, and the save has not been changed.",
+    "The save of a local game comes from other rules, or from a version of Gamemesh with a newer format. The error's `cause` has the details, and the save has not been changed.",
     'If the player agrees, pass `resume: false` to replace it. If your rules can continue it, pass its `rulesVersion`.',
   ],
   unsupported_runtime: [

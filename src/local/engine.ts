@@ -9,7 +9,7 @@ import { PageRuntime } from './page-runtime.ts'
 
 /** Every page has the same run ID, so a reloaded page takes up its pending task at once. */
 const RUN_ID = 'local'
-/** Saves depend on this time, so it must never change. */
+/** Rules can start with other fields on another date, so changing this time could make saves incompatible. */
 const SAMPLE_START_MS = Date.UTC(2030, 0, 1)
 
 /** Builds the server's rules engine for a cluster of one server that never fails. */

@@ -19,7 +19,7 @@ import type { GameTypes } from '../client/game-types.ts'
 import type { Match } from '../client/match.ts'
 import { initialStateFields, startMatch } from './engine.ts'
 import { MatchHost } from './match-host.ts'
-import type { LocalOptions } from './options.ts'
+import type { LocalOptions, SaveStorage } from './options.ts'
 import { newId, pageLog } from './page-runtime.ts'
 import { SaveSlot } from './save-slot.ts'
 import { checkSameRules, DEFAULT_RULES_VERSION, type SavedGame } from './saved-game.ts'
@@ -51,7 +51,7 @@ export class LocalGame<Game extends GameTypes = GameTypes> {
    *
    * @throws `save_failed` if the storage is full or blocked.
    * @throws `save_damaged` if the save cannot be read.
-   * @throws `save_incompatible` if the save comes from other rules, or from a much newer Gamemesh.
+   * @throws `save_incompatible` if the save comes from other rules, or from a version of Gamemesh with a newer format.
    * @throws `illegal_move` if the rules reject the start, and `rules_failed` if they throw.
    */
   constructor(rules: Game, options: LocalOptions<NoInfer<Game>>) {
@@ -72,12 +72,21 @@ export class LocalGame<Game extends GameTypes = GameTypes> {
   }
 
   /**
+   * Returns whether a match is saved under this key, so that a menu can offer to continue it.
+   *
+   * @throws `save_failed` if the storage is blocked.
+   */
+  static hasSave(storageKey: string, storage?: SaveStorage): boolean {
+    return !new SaveSlot(storageKey, storage).isEmpty
+  }
+
+  /**
    * Returns the current match as this player would have it online. The same player gets the same object until you call
    * its `close()`, which stops its events.
    */
   seat(userId: string): Match<Game> {
     const host = this.#host
-    check(!isNonmember(host.row, userId), 'userId', 'be one of the players of the match')
+    check(!isNonmember(host.row, userId), 'userId', 'be one of the players with whom the match began')
 
     const seat: Match<Game> =
       this.#seats.get(userId) ??
@@ -162,7 +171,7 @@ export class LocalGame<Game extends GameTypes = GameTypes> {
     // Safari does not always report a change of visibility when a page unloads.
     addEventListener('pagehide', () => this.#setPaused(true), { signal })
     addEventListener('pageshow', followVisibility, { signal })
-    addEventListener('storage', () => this.#stopIfFails(() => this.#slot?.checkOwner()), { signal })
+    addEventListener('storage', () => this.#stopIfFails(() => this.#slot?.checkNoConflict()), { signal })
   }
 
   #setPaused(isPaused: boolean): void {
@@ -181,7 +190,8 @@ export class LocalGame<Game extends GameTypes = GameTypes> {
 
       const { onError = ({ code, message }) => pageLog.error(message, { code }) } = this.#options
       this.#stopWith(error)
-      queueMicrotask(() => onError(error))
+      // A rejected move causes one more `change` event, which must not draw the board over the page's error message.
+      setTimeout(() => onError(error))
     }
   }
 

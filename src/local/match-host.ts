@@ -44,14 +44,14 @@ export class MatchHost {
     this.#tasks = new TaskRunner({ ...this.engine, background: this.#background, onTask })
     this.#alarm = new Alarm(runtime, () => this.#wake())
     runtime.setPaused(deps.isPaused)
-    this.#announce()
+    this.#handleChange()
   }
 
   get row(): Match {
     return this.#row
   }
 
-  /** Its reason is the error that later changes get. */
+  /** Aborts when the host stops. From then on, `change` throws the signal's reason. */
   get stopped(): AbortSignal {
     return this.#stop.signal
   }
@@ -62,7 +62,7 @@ export class MatchHost {
     return () => this.#listeners.delete(listener)
   }
 
-  /** As on a server, a timer that is due goes first, and it stands even if the change is rejected. */
+  /** As on a server, a timer that is due fires first. Its outcome is committed even if `decide` then throws. */
   async change({ decide }: Pick<MatchChange, 'decide'>): Promise<Match> {
     this.stopped.throwIfAborted()
     const nowMs = this.engine.runtime.wallNowMs()
@@ -78,14 +78,14 @@ export class MatchHost {
 
     runtime.setPaused(isPaused)
     this.#deps.save(this.#row, runtime.wallNowMs())
-    this.#announce()
+    this.#handleChange()
   }
 
   stop(reason: Error): void {
     this.#stop.abort(reason)
     void this.#background.stop()
     this.engine.runtime.setPaused(true)
-    this.#announce()
+    this.#handleChange()
   }
 
   #wake(): void {
@@ -109,10 +109,10 @@ export class MatchHost {
     const row = { ...changed, version: nextVersion(this.#row) }
     this.#deps.save(row, nowMs)
     this.#row = row
-    this.#announce()
+    this.#handleChange()
   }
 
-  #announce(): void {
+  #handleChange(): void {
     const currentRow = () => this.#row
     const writable = {
       get row() {

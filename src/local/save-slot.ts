@@ -13,6 +13,9 @@ import { parseGame, type SavedGame, serializeGame } from './saved-game.ts'
  *
  * The owner's ID has its own key, so that opening a game never writes the save. If the first tab saves a move just as the
  * second one opens, the second tab finds that the save is not the one that it has read, and stops too.
+ *
+ * A browser needs a few milliseconds to show one tab's write to another. Only a script can open a game and move in two
+ * tabs within that time. One of its moves is then lost, and that tab stops with the same error.
  */
 export class SaveSlot {
   readonly #storage: SaveStorage | undefined
@@ -29,6 +32,11 @@ export class SaveSlot {
     this.#saveKey = `gamemesh-save:${key}`
     this.#ownerKey = `gamemesh-save-owner:${key}`
     this.#json = this.#getItem(this.#saveKey)
+    check(typeof (this.#json ?? '') === 'string', 'storage', 'have a synchronous getItem method')
+  }
+
+  get isEmpty(): boolean {
+    return this.#json === undefined
   }
 
   read(): SavedGame | undefined {
@@ -39,18 +47,18 @@ export class SaveSlot {
     this.#useStorage((storage) => storage.setItem(this.#ownerKey, this.#ownerId))
   }
 
-  checkOwner(): void {
+  checkNoConflict(): void {
     if (this.#getItem(this.#ownerKey) !== this.#ownerId || this.#getItem(this.#saveKey) !== this.#json)
       throw new GamemeshError(
         'save_conflict',
-        'This game was opened in another tab. Reload to continue here.',
+        'This game was opened in another tab, or its save was deleted.',
       )
   }
 
   /** A write that fails leaves the previous save in place. */
   write(game: SavedGame): void {
     const json = serializeGame(game)
-    this.checkOwner()
+    this.checkNoConflict()
     this.#useStorage((storage) => storage.setItem(this.#saveKey, json))
     this.#json = json
   }
@@ -66,8 +74,8 @@ export class SaveSlot {
     } catch (error) {
       const isFull = Object(error).name === 'QuotaExceededError'
       const message = isFull
-        ? 'The game cannot be saved, because the storage is full. Free some space, and reload.'
-        : 'The game cannot be saved, because the storage is blocked. Allow this site to store data, and reload.'
+        ? 'The game cannot be saved, because the storage is full. Free some space, and try again.'
+        : 'The game cannot be saved, because the storage is blocked. Allow this site to store data, and try again.'
       throw errorWithCause('save_failed', message, error)
     }
   }

@@ -55,7 +55,9 @@ export function createSeat<Game extends GameTypes>(
 
     const decide = (row: Row, nowMs: number) =>
       withClientErrors(() => applyWrite(row, { userId, action, body }, engine.rules, nowMs))
-    // As online, a move that exceeds the rate limit waits. The subscription has delivered the new state by now.
+    // As online, the listeners see a move as pending before it is applied.
+    await Promise.resolve()
+    // A move that exceeds the rate limit waits. The response is empty, because the subscription delivers the state.
     await retry(() => host.change({ decide }), stopped)
     return undefined
   }

@@ -11,8 +11,7 @@ export function playLocally(mode: string, { resume = true, save = true } = {}) {
   // As online, the computer takes an empty seat.
   const players = isPassAndPlay ? ['one', 'two'] : ['one']
   const storageKey = save ? `four in a row ${mode}` : undefined
-  // A move that could not be saved causes one more `change` event, which would replace the error screen.
-  const onError = (error: Error) => setTimeout(() => showSaveError(error, mode))
+  const onError = (error: Error) => showSaveError(error, mode)
 
   try {
     const game = new LocalGame(rules, { players, storageKey, resume, onError })

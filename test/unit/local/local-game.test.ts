@@ -96,6 +96,16 @@ describe('a local game', () => {
     expect(items.size).toBe(0)
   })
 
+  it('shows a move as pending before it applies the move', async () => {
+    const { ann } = open()
+    const turns: unknown[] = []
+    ann.on('change', () => turns.push([ann.pendingMoves.length, ...ann.turn]))
+    await advance(1)
+
+    await ann.move({ turn: ['bob'] })
+    expect(turns).toEqual([[0], [1], [0, 'bob']])
+  })
+
   it('returns the same seat until it is closed', async () => {
     const { game, ann } = open()
     expect(game.seat('ann')).toBe(ann)
@@ -150,6 +160,13 @@ describe('a saved game', () => {
     expect(ann.state?.events).toEqual(['move'])
     await advance(1_000)
     expect(ann.state?.events).toEqual(['move', 'timer'])
+  })
+
+  it('[LOCAL-1851] can be detected without opening it', async () => {
+    expect(LocalGame.hasSave('test', storage)).toBe(false)
+    const { ann } = open()
+    expect(LocalGame.hasSave('test', storage)).toBe(true)
+    await ann.move({})
   })
 
   it('[LOCAL-1851] runs its pending task again at once', async () => {
@@ -225,6 +242,7 @@ describe('a saved game', () => {
     await second.ann.move({})
     expect(() => first.game.restart()).toThrow(withCode('save_conflict'))
     first.game.stop()
+    await advance(1)
     expect(onError.mock.calls).toEqual([[withCode('save_conflict')]])
     expect(open().ann.state?.events).toEqual(['move'])
   })

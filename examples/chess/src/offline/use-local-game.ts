@@ -2,7 +2,6 @@ import { LocalGame } from '@gamemesh/client/local'
 import { useEffect, useState } from 'react'
 import * as rules from '../../rules.ts'
 import type { Level } from '../../shared/computer.ts'
-import { errorCode } from '../errors.ts'
 import { useSavedName } from '../hooks/use-saved-name.ts'
 import { seat } from '../links.ts'
 import type { ChessMatch } from '../types.ts'
@@ -37,11 +36,12 @@ export function useLocalGame(request: GameRequest) {
     const resume = request.type === 'resume'
 
     try {
+      if (resume && !LocalGame.hasSave(STORAGE_KEY)) return setGame({ status: 'none' })
+
       const local = new LocalGame(rules, {
         players: [{ userId: USER_ID, profile: { name } }],
         resume,
-        // If there is no save to resume, the rules reject these empty settings, and the player gets to choose.
-        settings: resume ? {} : request.settings,
+        settings: resume ? undefined : request.settings,
         storageKey: resume || request.isSaved ? STORAGE_KEY : undefined,
         onTask: ({ task, signal }) => searchInWorker(task, signal),
         onError: (error) => setGame({ status: 'failed', error }),
@@ -49,8 +49,7 @@ export function useLocalGame(request: GameRequest) {
       setGame({ status: 'open', match: local.seat(USER_ID) })
       return () => local.stop()
     } catch (error) {
-      const hasNoSave = resume && errorCode(error) === 'illegal_move'
-      return setGame(hasNoSave ? { status: 'none' } : { status: 'failed', error })
+      return setGame({ status: 'failed', error })
     }
   }, [request, name])
 
