@@ -72,6 +72,15 @@ export function moves({ turn, playable }, me) {
 }
 
 /**
+ * `gamemesh playtest` looks for ways in which a player could learn where these cards are.
+ * @param {State} state
+ * @param {string} me
+ */
+export function secrets({ deck, seats }, me) {
+  return [{ in: [deck, ...seats.filter(({ userId }) => userId !== me).map(({ hand }) => hand)] }]
+}
+
+/**
  * Chooses the computer's move. It gets a view instead of the state, so it cannot see the other hands.
  * @type {(seen: ReturnType<typeof view>) => Move}
  */

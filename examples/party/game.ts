@@ -1,5 +1,6 @@
 // One game of Moles. Everyone knows the secret word except two moles. In each round, the players say a clue aloud and
 // vote someone out. The crew wins by catching both moles, and loses after two votes that catch none.
+import type { RulesSecret } from 'gamemesh'
 import { TOPICS } from './topics.ts'
 
 const MOLES = 2
@@ -54,8 +55,6 @@ export function countVotes(game: Game) {
 export function eliminate(game: Game, seat: Seat, reason: string) {
   seat.isOut = true
   game.announcement = `${seat.name} ${reason}, and was ${seat.role === 'mole' ? 'a mole' : 'not a mole'}.`
-  // If the player left during a vote, those who voted for them can vote again.
-  for (const voter of game.seats) if (voter.suspectId === seat.userId) voter.suspectId = null
 
   const [first, ...others] = activeSeats(game)
   if (others.every(({ role }) => role === first.role)) game.winner = first.role
@@ -81,4 +80,16 @@ export function viewGame({ topic, word, seats, missesLeft, announcement, winner 
       suspectId: userId === viewerId ? suspectId : null,
     })),
   }
+}
+
+export function gameSecrets(game: Game, viewerId: string): RulesSecret[] {
+  const myRole = game.seats.find(({ userId }) => userId === viewerId)?.role
+  const others = activeSeats(game).filter(({ userId }) => userId !== viewerId)
+  const words = TOPICS.find(({ name }) => name === game.topic)?.words
+
+  return [
+    { in: myRole === 'mole' ? [] : others, keys: ['role'] },
+    { in: myRole === 'crew' ? [] : [game], keys: ['word'], values: words },
+    { in: others, keys: ['suspectId'], values: game.seats.map(({ userId }) => userId) },
+  ]
 }

@@ -54,6 +54,14 @@ test('a late vote does not count in the next round', async () => {
   assert.throws(() => room.move('Ann', { type: 'vote', round, suspectId: 'Bob' }), /round is over/)
 })
 
+test('a departure does not reveal who had voted for that player', async () => {
+  const { room, vote } = await startGame()
+  vote('Ann', 'Bob')
+  room.leave('Bob')
+
+  assert.equal(room.view('tv').game?.seats[0].hasVoted, true)
+})
+
 test('a whisper reaches only the moles', async () => {
   const { room, crew, moles } = await startGame()
   room.move(moles[0], { type: 'whisper', text: 'Is it pizza?' })

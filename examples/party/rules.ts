@@ -1,7 +1,7 @@
 // The room. It is one Gamemesh match that lasts all evening, and each game is a part of its state.
 import type { RulesContext, RulesEvent, RulesOutcome, RulesPlayer } from 'gamemesh'
 import { z } from 'zod'
-import { activeSeat, activeSeats, countVotes, deal, eliminate, viewGame } from './game.ts'
+import { activeSeat, activeSeats, countVotes, deal, eliminate, gameSecrets, viewGame } from './game.ts'
 import type { Game, Person } from './game.ts'
 import { MAX_MESSAGE_LENGTH, MAX_NAME_LENGTH, MAX_PLAYERS, MIN_PLAYERS } from './limits.ts'
 
@@ -163,6 +163,12 @@ export function view(state: State, viewerId: string) {
     canDeal: viewerId !== state.tvId && canDeal(state),
     game: state.game && viewGame(state.game, viewerId),
   }
+}
+
+/** A playtest looks for ways in which the viewer could learn these parts of the state. */
+export function secrets(state: State, viewerId: string) {
+  const game = runningGame(state)
+  return game ? gameSecrets(game, viewerId) : []
 }
 
 /** Lists moves for playtests. It leaves out chat, which is always legal and would hide a stuck game. */

@@ -22,6 +22,7 @@ export type {
   RulesLogEntry,
   RulesOutcome,
   RulesPlayer,
+  RulesSecret,
 } from './matches/rules/rules.ts'
 export type { AnswerOf, OnTask, TaskOf, TaskRequest } from './matches/tasks/on-task.ts'
 export {

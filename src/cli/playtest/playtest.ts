@@ -41,7 +41,7 @@ const PLAYTEST = {
     settings: { placeholder: 'JSON', parse: jsonOrString, description: "the lobby's settings" },
   },
   notes:
-    'The players choose from what the module\'s "moves(view, userId)" export returns. If no queue uses the module, games have two players by default. The command exits with status 1 if it finds a bug. See docs/build/testing-rules.md.',
+    'The players choose from what the module\'s "moves(view, userId)" export returns. If it exports "secrets(state, userId)", the games also look for leaks. If no queue uses the module, games have two players by default. The command exits with status 1 if it finds a bug. See docs/build/testing-rules.md.',
 } satisfies Command
 
 export function playtest(argv: readonly string[]): Promise<number> {
@@ -83,6 +83,11 @@ export function playtest(argv: readonly string[]): Promise<number> {
       process.stdout.write(formatReport(report, path))
       if (report.findings.length > 0) status = EXIT_FAILED
     }
+
+    if (status === EXIT_OK && rules.leakCheck && !rules.leakCheck.hasSeenSecret)
+      printNotice(
+        `"secrets" in ${path} never named a value that could be different, so no leak could be found; check its "in", "keys" and "values"`,
+      )
     return status
   })
 }

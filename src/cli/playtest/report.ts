@@ -6,7 +6,7 @@ import type { Finding, Step } from '../../testing/playtest/recording.ts'
 import { formatTable } from '../table.ts'
 
 export function formatReport(
-  { gameCount, rejectedStarts, games, findings }: PlaytestReport,
+  { gameCount, rejectedStarts, games, findings, mayHaveUncheckedSecrets }: PlaytestReport,
   path: string,
 ): string {
   const normalGames = games.filter(({ isHostile }) => !isHostile)
@@ -17,6 +17,10 @@ export function formatReport(
     paragraphs.push(formatStatistics(normalGames), formatEndings(normalGames, hostileGames))
   if (rejectedStarts.length > 0)
     paragraphs.push(`The rules rejected ${pluralize(rejectedStarts.length, 'start')}: ${rejectedStarts[0]}`)
+  if (mayHaveUncheckedSecrets)
+    paragraphs.push(
+      'The players have different views. To look for leaks, export "secrets"; see docs/build/secrets.md.',
+    )
 
   paragraphs.push(`Found ${pluralize(findings.length, 'bug')} in ${pluralize(gameCount, 'game')}.`)
   return `${paragraphs.join('\n\n')}\n`

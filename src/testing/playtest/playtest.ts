@@ -13,6 +13,8 @@ import { shrink } from './shrink.ts'
 const MAX_FAILED_GAMES = 10
 /** The check repeats every call three times. The interval is odd, so that it covers both normal and hostile games. */
 const MODULE_STATE_INTERVAL = 5
+/** A few games show whether the players have different views. */
+const VIEW_COMPARISON_GAMES = 10
 
 export interface PlaytestOptions {
   readonly queue: PlaytestQueue
@@ -35,6 +37,8 @@ export interface PlaytestReport {
   /** The games in which no bug occurred. */
   readonly games: readonly PlayedGame[]
   readonly findings: readonly Finding[]
+  /** True if the players have different views, but the module does not export `secrets`. */
+  readonly mayHaveUncheckedSecrets: boolean
 }
 
 export async function runPlaytest(rules: TestRules, options: PlaytestOptions): Promise<PlaytestReport> {
@@ -60,7 +64,14 @@ export async function runPlaytest(rules: TestRules, options: PlaytestOptions): P
   }
 
   const findings = await Promise.all(shortestPerBug(failures).map((failure) => shrink(rules, failure)))
-  return { gameCount: index - rejectedStarts.length, rejectedStarts, games, findings }
+  const mayHaveUncheckedSecrets = !rules.leakCheck && games.some(({ hadDifferentViews }) => hadDifferentViews)
+  return {
+    gameCount: index - rejectedStarts.length,
+    rejectedStarts,
+    games,
+    findings,
+    mayHaveUncheckedSecrets,
+  }
 }
 
 async function playGame(rules: TestRules, options: PlaytestOptions, index: number) {
@@ -78,6 +89,8 @@ async function playGame(rules: TestRules, options: PlaytestOptions, index: numbe
       profile,
       onTask,
       hasMoves,
+      hasSecrets: rules.leakCheck !== undefined,
+      comparesViews: index < VIEW_COMPARISON_GAMES,
       maxMoves,
       isHostile,
       random,

@@ -42,6 +42,9 @@ export interface GameSettings {
   readonly profile: unknown
   readonly onTask: OnTask | undefined
   readonly hasMoves: boolean
+  readonly hasSecrets: boolean
+  /** Whether to find out if the players have different views. */
+  readonly comparesViews: boolean
   readonly maxMoves: number | undefined
   /** A hostile game also has invalid moves and answers, timeouts, disconnects, departures and joins. */
   readonly isHostile: boolean
@@ -57,6 +60,7 @@ export interface PlayedGame {
   /** Whether the rules ever named a player in `turn`. */
   readonly hadTurn: boolean
   readonly hadTask: boolean
+  readonly hadDifferentViews: boolean
   readonly isEndedByTimer: boolean
   readonly isFinished: boolean
   /** Whether the game was still running when it reached `maxMoves`. */
@@ -80,6 +84,7 @@ export class RandomGame {
   #turnCount = 0
   #hadTurn = false
   #hadTask = false
+  #hadDifferentViews = false
   #isEndedByTimer = false
 
   constructor(match: TestMatch, act: Act, settings: GameSettings) {
@@ -96,10 +101,12 @@ export class RandomGame {
     let wasIdle = false
 
     this.#checkTimer()
+    this.#checkLeaks()
     while (this.#turnCount < maxTurns && this.#match.nowMs < expiresAtMs && !this.#hasReachedMaxMoves) {
       this.#turnCount++
       this.#hadTurn ||= this.#match.turn.length > 0
       this.#hadTask ||= this.#match.awaitsAnswer
+      this.#hadDifferentViews ||= this.#settings.comparesViews && this.#haveDifferentViews()
       this.#advance(MIN_TURN_MS * (1 + integerBelow(random, 5)))
       if (isHostile) this.#disturb()
       if (this.#match.endReason) break
@@ -129,6 +136,7 @@ export class RandomGame {
       firstRejection: this.#firstRejection,
       hadTurn: this.#hadTurn,
       hadTask: this.#hadTask || this.#match.awaitsAnswer,
+      hadDifferentViews: this.#hadDifferentViews,
       isEndedByTimer: this.#isEndedByTimer,
       isFinished: this.#isFinished,
       hasReachedMaxMoves: this.#hasReachedMaxMoves,
@@ -147,6 +155,7 @@ export class RandomGame {
   #act(...action: Action): Error | undefined {
     const rejection = this.#record(...action)
     this.#checkTimer()
+    this.#checkLeaks()
     return rejection
   }
 
@@ -161,6 +170,21 @@ export class RandomGame {
       else this.#record('assertTimerFits', maxMinutes)
       throw error
     }
+  }
+
+  /** One sample of each event is enough, because a playtest has tens of thousands of events. */
+  #checkLeaks(): void {
+    try {
+      if (this.#settings.hasSecrets) this.#match.assertNoLeak(1)
+    } catch (error) {
+      // Only a call that fails belongs in the recording.
+      this.#record('assertNoLeak')
+      throw error
+    }
+  }
+
+  #haveDifferentViews(): boolean {
+    return new Set(this.#match.players.map(({ userId }) => JSON.stringify(this.#match.view(userId)))).size > 1
   }
 
   #advance(ms: number): void {

@@ -1,3 +1,4 @@
+import { LeakError } from '../leaks/leak-error.ts'
 import type { TestRules } from '../load-rules.ts'
 import { RulesBugError } from '../rules-bug.ts'
 import { catchRejection, type MatchOptions, TestMatch, type TestPlayer } from '../test-match.ts'
@@ -10,7 +11,7 @@ export type Action =
   | readonly [method: 'join', player: TestPlayer]
   | readonly [method: 'advance', ms: number]
   | readonly [method: 'assertTimerFits', maxMinutes: number]
-  | readonly [method: 'assertTimerFits' | 'assertNotStuck' | 'assertNoModuleState']
+  | readonly [method: 'assertTimerFits' | 'assertNotStuck' | 'assertNoModuleState' | 'assertNoLeak']
 
 export interface Step {
   readonly action: Action
@@ -21,6 +22,7 @@ export interface Step {
 /** A bug and how to reproduce it. The last step throws, or the start if there are no steps. */
 export interface Finding {
   readonly message: string
+  readonly leakChannel?: string
   readonly options: MatchOptions
   readonly steps: readonly Step[]
 }
@@ -50,6 +52,8 @@ export async function record(
     await play(act, match)
     return undefined
   } catch (error) {
+    if (error instanceof LeakError)
+      return { message: error.message, leakChannel: error.channel, options, steps }
     if (error instanceof RulesBugError) return { message: error.message, options, steps }
     throw error
   }
@@ -61,8 +65,8 @@ function checkHookAnswer(match: TestMatch, [method, , taskJson]: Action, rejecti
     throw new RulesBugError(`the rules rejected an answer from onTask with "${rejection.message}"`)
 }
 
-/** Identifies a bug by its source line, or else by its message without the values. */
-export function bugKey({ message }: Finding): string {
+/** Identifies a leak by its channel, and another bug by its source line, or else by its message without the values. */
+export function bugKey({ message, leakChannel }: Finding): string {
   const [summary = '', frame] = message.split('\n')
-  return frame ?? summary.replace(/\d+|".*"/g, '')
+  return leakChannel ?? frame ?? summary.replace(/\d+|".*"/g, '')
 }

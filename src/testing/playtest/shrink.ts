@@ -3,6 +3,8 @@ import { bugKey, type Finding, record, type Step } from './recording.ts'
 
 /** The work is limited in steps instead of time, so that a seed always gives the same report. */
 const MAX_REPLAYED_STEPS = 30_000
+/** The leak check at the end of a replay costs about as much as this many steps. */
+const LEAK_CHECK_STEPS = 300
 /** Removing one turn often makes the later ones illegal, but removing a whole round does not. */
 const MAX_ROUND_LENGTH = 8
 
@@ -12,7 +14,7 @@ export async function shrink(rules: TestRules, original: Finding): Promise<Findi
   let budget = MAX_REPLAYED_STEPS
 
   async function tryOnly(steps: readonly Step[]): Promise<boolean> {
-    budget -= steps.length
+    budget -= steps.length + (original.leakChannel ? LEAK_CHECK_STEPS : 0)
     const found = await record(rules, original.options, (act, match) => {
       // The step that requested an answer's task may have been removed.
       for (const { action } of steps) if (action[0] !== 'answer' || match.awaitsAnswer) act(...action)

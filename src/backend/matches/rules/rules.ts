@@ -34,6 +34,28 @@ export interface Rules<State = unknown, Move = unknown, View = unknown> {
   spectate?(state: State): unknown
   /** Lists the moves that a player can make now, for playtests and load tests. Servers never call it. The client takes the type of a move from here. */
   moves?(view: View, userId: string): readonly Move[]
+  /**
+   * Names the parts of the state that a player must not know, so that a playtest can look for leaks. Servers never call it.
+   *
+   * @example
+   * ```ts
+   * export function secrets(state, userId) {
+   *   const others = state.seats.filter((seat) => seat.userId !== userId)
+   *   return [{ in: [state.deck, ...others.map(({ hand }) => hand)] }]
+   * }
+   * ```
+   */
+  secrets?(state: State, userId: string): readonly RulesSecret[]
+}
+
+/** Secrets of one kind, such as the cards in the deck and in the other players' hands. */
+export interface RulesSecret {
+  /** The arrays or objects that hold the secrets. They must be the state's own, and not copies. */
+  readonly in: readonly object[]
+  /** Which of their elements or fields are secret. The default is all of them. */
+  readonly keys?: readonly (string | number)[] | undefined
+  /** The values that each secret can have. Any other value, such as `null`, is not secret. By default, the secrets trade places. */
+  readonly values?: readonly unknown[] | undefined
 }
 
 /**

@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url'
 import { describe, expect, it } from '@jest/globals'
 import { bundleRules } from '#src/backend/rules-vm/bundle-rules.ts'
 import { startMatch } from '#src/testing/index.ts'
+import { callCli } from '#support/cli.ts'
 import { eventually } from '#support/eventually.ts'
 import { followGuide } from '#support/guide-project.ts'
 import { readProjectFile } from '#support/project-files.ts'
@@ -69,6 +70,23 @@ describe('the recipes', () => {
   it('[RULES-810] have no type errors', () => {
     expect(checkTypes([...codeBlocks('ts'), SECOND_DEPLOY, PHASES])).toMatchObject({ stdout: '', status: 0 })
   })
+
+  it.each(Object.entries({ QUIZ, DECK, TABLE }))(
+    '[LEAK-1905] %s declares its secrets, and passes a playtest',
+    async (_name, source) => {
+      expect(source).toMatch(/export \w+ secrets/)
+      const { status, stderr } = await callCli([
+        'playtest',
+        writeProject(source),
+        '--games',
+        '6',
+        '--max-moves',
+        '20',
+      ])
+      expect(status).toBe(0)
+      expect(stderr).not.toContain('never named')
+    },
+  )
 
   it('[RULES-1822] and the other typed rules do not compile with a misspelled field in any outcome', () => {
     const guides = ['log', 'computer-players'].map(

@@ -1,0 +1,51 @@
+import { isObject } from '../../../base/exact-json.ts'
+
+/** An element of what `secrets` returned. Objects lose their identity in JSON, so each is replaced with its path. */
+export interface LocatedSecrets {
+  readonly holderPaths: readonly (readonly string[])[]
+  readonly keys: readonly string[] | undefined
+  readonly values: readonly unknown[] | undefined
+}
+
+const EXAMPLE = '[{ in: [state.deck] }]'
+
+/** Calls a module's `secrets` export through `declare`, and checks what it returns. Only tests use this. */
+export function locateSecrets(state: unknown, declare: () => unknown): LocatedSecrets[] {
+  // The paths come first, because the export could reorder the state.
+  const paths = pathsOfObjects(state)
+  const groups = declare()
+  if (!Array.isArray(groups) || !groups.every(isObject))
+    throw new Error(`it must return an array of objects, such as ${EXAMPLE}`)
+
+  return groups.map(({ in: holders, keys, values, ...others }) => {
+    const [unknown] = Object.keys(others)
+    if (unknown !== undefined)
+      throw new Error(`"${unknown}" is not a known field; use "in", "keys" and "values"`)
+    if (!Array.isArray(holders)) throw new Error(`"in" must be an array, as in ${EXAMPLE}`)
+    if (keys !== undefined && !Array.isArray(keys))
+      throw new Error('"keys" must be an array of names or indexes')
+    if (values !== undefined && (!Array.isArray(values) || values.includes(undefined)))
+      throw new Error('"values" must be an array of JSON values')
+
+    const holderPaths = [...new Set(holders)].map((holder) => paths.get(holder) ?? rejectHolder(holder))
+    return { holderPaths, keys: keys?.map(String), values }
+  })
+}
+
+function pathsOfObjects(state: unknown): Map<unknown, string[]> {
+  const paths = new Map<unknown, string[]>([[state, []]])
+
+  // The loop also visits the entries that it adds.
+  for (const [object, path] of paths)
+    for (const [key, value] of Object.entries(Object(object)))
+      if (typeof value === 'object' && value !== null) paths.set(value, [...path, key])
+  return paths
+}
+
+function rejectHolder(holder: unknown): never {
+  throw new Error(
+    typeof holder === 'object' && holder !== null
+      ? '"in" lists a copy, such as a result of filter or slice; list the state\'s own array or object, and select its parts with "keys"'
+      : `"in" lists ${JSON.stringify(holder)}, but must list the arrays or objects that hold the secrets, as in ${EXAMPLE}`,
+  )
+}

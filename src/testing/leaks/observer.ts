@@ -1,0 +1,159 @@
+import { LOG_TOO_LARGE } from '../../backend/matches/rules/calls.ts'
+import { checkOutcome, type Outcome } from '../../backend/matches/rules/outcome.ts'
+import { HIDDEN_ERROR } from '../../backend/matches/rules/reduce.ts'
+import type {
+  CallResult,
+  ReduceCall,
+  RulesCall,
+  RulesRunner,
+} from '../../backend/matches/rules/rules-runner.ts'
+import type { RulesPlayer } from '../../backend/matches/rules/rules.ts'
+import { parseWithEscapedKeys } from '../../base/exact-json.ts'
+import { RulesBugError } from '../rules-bug.ts'
+import { runWithCpuLimit } from '../test-runner.ts'
+import { readSecrets, type SecretGroup } from './secrets.ts'
+
+/** An event that a test match has sent to the rules. */
+export interface PlayedEvent {
+  readonly call: ReduceCall
+  readonly isRejected: boolean
+  /** The values that these fields keep if the outcome omits them. */
+  readonly previous: {
+    readonly turn: readonly string[]
+    readonly summary: unknown
+    readonly timerAtMs: number | null
+  }
+}
+
+/** A player can also spectate their own match, so they get both views. */
+interface Views {
+  readonly view: unknown
+  readonly spectate: unknown
+}
+
+/** Everything that reaches a player after an event. Nobody is sent a live match's timer, but they see when it fires. */
+export type Received = Views & PlayedEvent['previous'] & { readonly log: readonly unknown[] }
+
+/** One run of the event. */
+export interface World {
+  readonly call: ReduceCall
+  /** A changed state can be one that no real game reaches, so a failure is not a bug. */
+  readonly hasFailed?: true
+  /** The message with which the rules rejected the event. */
+  readonly error?: string
+  /** Absent unless the player is still in a running match, because the end of a game may reveal everything. */
+  readonly after?: { readonly stateJson: string; readonly received: Received }
+}
+
+export interface ObservedRules {
+  readonly runner: RulesRunner
+  readonly hasSpectate: boolean
+}
+
+/** Runs one event in any world, and reports what one player would receive there. */
+export class Observer {
+  readonly userId: string
+  readonly real: World
+  /** What the player must not know in the real world, before and after the event. */
+  readonly secretsBefore: readonly SecretGroup[]
+  readonly secretsAfter: readonly SecretGroup[]
+  readonly #rules: ObservedRules
+  readonly #previous: PlayedEvent['previous']
+  readonly #memberIds: readonly string[]
+  readonly #nowMs: number
+  readonly #viewsByState = new Map<string, Views | undefined>()
+
+  constructor(rules: ObservedRules, { call, previous }: PlayedEvent, userId: string) {
+    const event = JSON.parse(call.eventJson)
+    this.userId = userId
+    this.#rules = rules
+    this.#previous = event.type === 'timer' ? { ...previous, timerAtMs: null } : previous
+    this.#memberIds = memberIds(call)
+    this.#nowMs = call.nowMs
+
+    // The rules cannot say what was secret from a player who was not in the match yet.
+    const isNewcomer = event.type === 'start' || (event.type === 'join' && event.userId === userId)
+    this.real = this.play(call)
+    this.secretsBefore = isNewcomer ? [] : this.#realSecrets(call.stateJson)
+    this.secretsAfter = this.real.after ? this.#realSecrets(this.real.after.stateJson) : []
+  }
+
+  play(call: ReduceCall): World {
+    const result = this.#run(call)
+    if (!('json' in result) || result.logJson === LOG_TOO_LARGE) return { call, hasFailed: true }
+
+    const { json, stateJson, resultJson, logJson = '[]' } = result
+    const { error, drawCount, ...fields } = JSON.parse(json)
+    if (typeof error === 'string') return { call, error: drawCount > 0 ? HIDDEN_ERROR : error }
+
+    const outcome = validOutcome({ ...fields, state: stateJson, log: JSON.parse(logJson) })
+    if (!outcome) return { call, hasFailed: true }
+    if (resultJson !== undefined || outcome.remove?.includes(this.userId)) return { call }
+
+    const views = this.views(outcome.state)
+    if (!views) return { call, hasFailed: true }
+    return { call, after: { stateJson: outcome.state, received: this.#receive(outcome, views) } }
+  }
+
+  /** Returns undefined if the rules fail. */
+  views(stateJson: string): Views | undefined {
+    if (!this.#viewsByState.has(stateJson)) {
+      const view = this.#view(stateJson, this.userId)
+      const spectate = this.#rules.hasSpectate ? this.#view(stateJson, undefined) : null
+      this.#viewsByState.set(
+        stateJson,
+        view === undefined || spectate === undefined ? undefined : { view, spectate },
+      )
+    }
+    return this.#viewsByState.get(stateJson)
+  }
+
+  /** Returns an error if the export fails. */
+  secrets(stateJson: string): SecretGroup[] | RulesBugError {
+    const result = this.#run({ isSecrets: true, stateJson, userId: this.userId, nowMs: this.#nowMs })
+    if ('json' in result) return readSecrets(stateJson, JSON.parse(result.json))
+    return 'failure' in result ? new RulesBugError(`secrets failed: ${result.failure}`, result.stack) : []
+  }
+
+  #realSecrets(stateJson: string): SecretGroup[] {
+    const secrets = this.secrets(stateJson)
+    if (secrets instanceof RulesBugError) throw secrets
+    return secrets
+  }
+
+  /** A task never reaches a player, and neither does the part of `turn` that names someone who has left. */
+  #receive(outcome: Outcome, views: Views): Received {
+    const { turn, summary, timerAtMs, log = [], remove = [] } = { ...this.#previous, ...outcome }
+
+    return {
+      ...views,
+      log: log.filter(({ to }) => to?.includes(this.userId) ?? true).map(({ data }) => data),
+      turn: [...new Set(turn)].filter(
+        (userId) => this.#memberIds.includes(userId) && !remove.includes(userId),
+      ),
+      summary,
+      timerAtMs,
+    }
+  }
+
+  #view(stateJson: string, userId: string | undefined): unknown {
+    const result = this.#run({ stateJson, userId, nowMs: this.#nowMs })
+    return 'json' in result ? parseWithEscapedKeys(result.json) : undefined
+  }
+
+  #run(call: RulesCall): CallResult {
+    return runWithCpuLimit(this.#rules.runner, call).result
+  }
+}
+
+export function memberIds({ playersJson }: ReduceCall): string[] {
+  return JSON.parse(playersJson).map(({ userId }: RulesPlayer) => userId)
+}
+
+function validOutcome(returned: object): Outcome | undefined {
+  try {
+    return checkOutcome(returned)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,77 @@
+// A secret comes from one of three places: it is already in the state, the event draws it, or an opponent chooses it.
+// This file runs the event once more for each of them, with that one secret changed.
+import { drawRandom } from '../../backend/matches/rules/calls.ts'
+import { parseWithEscapedKeys } from '../../base/exact-json.ts'
+import type { RandomStream } from '../../base/rng.ts'
+import { allPaths, jsonAt, replaceAt } from './json-paths.ts'
+import type { Observer, World } from './observer.ts'
+import { type Change, changeOne } from './secrets.ts'
+
+/** Enough to reach every draw in the shuffle of one deck. */
+const MAX_DRAW_INDEX = 64
+
+export interface SecondWorld extends World {
+  /** The secrets that we changed. Undefined if we changed a random number, whose effect we cannot know. */
+  readonly changes: readonly Change[] | undefined
+}
+
+/** The observer knows their own move, so it is the same in every world. */
+export function secondWorlds(observer: Observer, isOwnMove: boolean, random: RandomStream): SecondWorld[] {
+  return [
+    withOtherState(observer, isOwnMove, random),
+    withOtherDraw(observer, random),
+    isOwnMove ? undefined : withOtherChoice(observer, random),
+  ].filter((world) => world !== undefined)
+}
+
+/** Bob draws the top card of the deck, which is now the seven instead of the king. */
+function withOtherState(
+  observer: Observer,
+  isOwnMove: boolean,
+  random: RandomStream,
+): SecondWorld | undefined {
+  const changes = changeOne(observer.secretsBefore, random)
+  if (changes.length === 0) return undefined
+
+  const call = { ...observer.real.call, stateJson: replaceAt(observer.real.call.stateJson, changes) }
+  const world = observer.play(call)
+  if (isOwnMove || world.error === undefined) return { ...world, changes }
+
+  // Bob has put the king face down, but he does not hold it in this world. Let him put down the seven instead.
+  const eventJson = replaceChoice(call.eventJson, changes)
+  return eventJson === undefined ? undefined : { ...observer.play({ ...call, eventJson }), changes }
+}
+
+/** Bob rolls five dice under his cup, and one of them falls differently. */
+function withOtherDraw(observer: Observer, random: RandomStream): SecondWorld {
+  const { call } = observer.real
+  // Most events draw only a few numbers, so a low index is more likely than a high one.
+  const index = Math.floor(MAX_DRAW_INDEX ** random.next()) - 1
+  const unchanged = Array.from({ length: index }, (_, earlier) => drawRandom(call.seed, earlier))
+
+  const seed = { ...call.seed, draws: [...unchanged, random.next()] }
+  return { ...observer.play({ ...call, seed }), changes: undefined }
+}
+
+/** Bob votes no instead of yes. */
+function withOtherChoice(observer: Observer, random: RandomStream): SecondWorld | undefined {
+  const { call } = observer.real
+  const choices = observer.secretsAfter.filter(({ values }) => values)
+  const changes = changeOne(choices, random)
+
+  const eventJson = replaceChoice(call.eventJson, changes)
+  return eventJson === undefined ? undefined : { ...observer.play({ ...call, eventJson }), changes }
+}
+
+/**
+ * Replaces a secret's value in an opponent's move, or in a computer's answer. Returns undefined unless the value occurs
+ * exactly once. In `{ round: 2, bid: 2 }`, we could not know which number is the secret.
+ */
+function replaceChoice(eventJson: string, changes: readonly Change[]): string | undefined {
+  const event = Object(parseWithEscapedKeys(eventJson))
+  const field = event.type === 'answer' ? 'answer' : 'move'
+  const replacements = allPaths(event[field], [field]).flatMap((path) =>
+    changes.filter(({ from }) => from === jsonAt(event, path)).map(({ to }) => ({ path, to })),
+  )
+  return replacements.length === 1 ? replaceAt(eventJson, replacements) : undefined
+}
