@@ -316,6 +316,15 @@ async function expectCovered(page: Page, text: string | RegExp): Promise<void> {
   expect(await page.locator('#hand *, #flights *').count()).toBe(0)
 }
 
+/** A running game reports a save error from a timer, so the stopped clock has to advance. */
+async function expectStopped(page: Page, reason: string): Promise<void> {
+  await eventually('the game has stopped', async () => {
+    await page.clock.runFor(1)
+    return (await readScreen(page)).status === 'The game has stopped'
+  })
+  await expectCovered(page, reason)
+}
+
 async function uncover(page: Page): Promise<string[]> {
   await page.getByRole('button', { name: /^Show Player/ }).click()
   await status(page, 'Your turn')
@@ -393,7 +402,7 @@ it('[GAME-1876] pass and play offers a way on from a damaged save, another tab a
   await otherTab.goto(page.url())
   await uncover(otherTab)
   await click(otherTab, 'Draw')
-  await expectCovered(page, 'opened in another tab')
+  await expectStopped(page, 'opened in another tab')
   await otherTab.close()
   await click(page, 'Continue here')
   await expectCovered(page, 'Pass to Player 2')
@@ -403,7 +412,7 @@ it('[GAME-1876] pass and play offers a way on from a damaged save, another tab a
     "void (Storage.prototype.setItem = () => { throw new DOMException('', 'QuotaExceededError') })",
   )
   await click(page, 'Draw')
-  await expectCovered(page, 'the storage is full')
+  await expectStopped(page, 'the storage is full')
   await click(page, 'Start a game without saving')
   await uncover(page)
   await click(page, 'Draw')
