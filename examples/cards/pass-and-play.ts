@@ -29,6 +29,8 @@ export function passAndPlay(playerCount: number) {
   element('leave').hidden = true
   element('menu').hidden = false
   element('restart').onclick = () => confirm('End this game, and deal again?') && startNewGame()
+  // The button that shows a hand is where the cards are, so a double-click could play a card or show the next hand.
+  addEventListener('click', (event) => event.detail > 1 && event.stopPropagation(), { capture: true })
   play({ resume: true })
 }
 

@@ -358,6 +358,11 @@ it('[GAME-1875] pass and play covers the hands after a move, a reload and a time
   await status(page, 'Your turn')
   await device.clock.runFor(1_000)
   await expectCovered(page, 'Pass to Player 2')
+  // The second click of a double-click on a card lands on this button.
+  await page.locator('#continue').hover()
+  await page.mouse.down({ clickCount: 2 })
+  await page.mouse.up({ clickCount: 2 })
+  expect((await readScreen(page)).hand).toEqual([])
   await device.clock.fastForward(21_000)
   await expectCovered(page, 'Player 2 ran out of time.')
 
