@@ -2,12 +2,6 @@ import { describeError, errorCode } from '../errors.ts'
 import { Closed } from '../screens/closed.tsx'
 import { Alert } from '../ui/alert.tsx'
 
-/** The default messages suggest a reload, which needs a network. */
-const MESSAGES = {
-  save_conflict: 'This game was opened in another tab.',
-  save_failed: 'The game cannot be saved, because the browser’s storage is full or blocked.',
-}
-
 interface Props {
   error: unknown
   onResume: () => void
@@ -17,7 +11,7 @@ interface Props {
 
 export function SaveFailure({ error, onResume, onNewGame, onPlayWithoutSaving }: Props) {
   const code = errorCode(error)
-  const message = describeError(error, MESSAGES)
+  const message = describeError(error)
   if (code !== 'save_conflict' && code !== 'save_failed')
     return <Closed title="This game cannot be opened" message={message} onClose={onNewGame} />
 
