@@ -7,6 +7,7 @@ import { errorMessage } from '../../base/errors.ts'
 import { jsonOrString } from '../../platform/config/parsers.ts'
 import { file } from '../../platform/config/settings.ts'
 import { pluralize } from '../../status-text/format.ts'
+import type { LeakCheck } from '../../testing/leaks/leak-check.ts'
 import { loadTestRules, type TestRules } from '../../testing/load-rules.ts'
 import { runPlaytest } from '../../testing/playtest/playtest.ts'
 import type { PlayedGame, PlaytestQueue } from '../../testing/playtest/random-game.ts'
@@ -84,10 +85,7 @@ export function playtest(argv: readonly string[]): Promise<number> {
       if (report.findings.length > 0) status = EXIT_FAILED
     }
 
-    if (status === EXIT_OK && rules.leakCheck && !rules.leakCheck.hasSeenSecret)
-      printNotice(
-        `"secrets" in ${path} never named a value that could be different, so no leak could be found; check its "in", "keys" and "values"`,
-      )
+    if (status === EXIT_OK && rules.leakCheck) warnOfUnusedSecrets(rules.leakCheck, path)
     return status
   })
 }
@@ -100,6 +98,17 @@ export async function importFunction(path: string, name: string) {
   if (typeof exported !== 'function')
     throw new CommandError(`${path} must export a function named ${name}`, EXIT_USAGE)
   return exported
+}
+
+function warnOfUnusedSecrets({ hasSeenSecret, unusedKeys }: LeakCheck, path: string): void {
+  if (!hasSeenSecret)
+    printNotice(
+      `"secrets" in ${path} never named a value that could be different, so no leak could be found; check its "in", "keys" and "values"`,
+    )
+  else if (unusedKeys.length > 0)
+    printNotice(
+      `"secrets" in ${path} never named a value under the key "${unusedKeys[0]}"; check its spelling and its "values"`,
+    )
 }
 
 /** Timers can end every game even if no move was accepted. */

@@ -35,6 +35,9 @@ function formatFinding({ message, options, steps }: Finding, path: string): stri
 }
 
 function formatStep({ action: [method, ...values], isRejected }: Step): string {
+  // The default number of samples includes those that found the leak.
+  if (method === 'assertNoLeak') return 'match.assertNoLeak()'
+
   const args = method === 'answer' ? values.slice(0, 1) : values
   const call = `match.${method}(${args.map(toCode).join(', ')})`
   return isRejected ? `try { ${call} } catch {}` : call

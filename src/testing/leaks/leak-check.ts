@@ -11,7 +11,7 @@ import { pick } from '../playtest/choices.ts'
 import { compareErrors, compareViews } from './exact-comparisons.ts'
 import { memberIds, type ObservedRules, Observer, type PlayedEvent } from './observer.ts'
 import { secondWorlds } from './second-worlds.ts'
-import { changeOne } from './secrets.ts'
+import { changeOne, type SecretGroup } from './secrets.ts'
 import { compareOutcomes } from './statistical-comparison.ts'
 
 export class LeakCheck {
@@ -19,9 +19,16 @@ export class LeakCheck {
   hasSeenSecret = false
   readonly #rules: ObservedRules
   readonly #passedSamples = new WeakMap<PlayedEvent, number>()
+  readonly #declaredKeys = new Set<string>()
+  readonly #usedKeys = new Set<string | undefined>()
 
   constructor(rules: ObservedRules) {
     this.#rules = rules
+  }
+
+  /** The declared `keys` under which no secret was ever found. They are probably misspelled. */
+  get unusedKeys(): string[] {
+    return [...this.#declaredKeys].filter((key) => !this.#usedKeys.has(key))
   }
 
   /**
@@ -52,6 +59,7 @@ export class LeakCheck {
     const observer = new Observer(this.#rules, played, userId)
     const viewChanges = changeOne(observer.secretsAfter, random)
     this.hasSeenSecret ||= viewChanges.length > 0
+    this.#recordKeys(observer.secretsAfter)
 
     const isOwnMove = type === 'move' && actorId === userId
     compareViews(observer, viewChanges)
@@ -59,5 +67,13 @@ export class LeakCheck {
     if (!observer.real.after) return
 
     for (const second of secondWorlds(observer, isOwnMove, random)) compareOutcomes(observer, second, random)
+  }
+
+  #recordKeys(groups: readonly SecretGroup[]): void {
+    for (const { keys, secrets } of groups) {
+      if (!keys) continue
+      for (const key of keys) this.#declaredKeys.add(key)
+      for (const { path } of secrets) this.#usedKeys.add(path.at(-1))
+    }
   }
 }

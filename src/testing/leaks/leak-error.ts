@@ -16,8 +16,9 @@ const CHANNELS: Record<keyof Received, string> = {
 }
 
 const IF_ON_PURPOSE = [
-  'This comparison is statistical. If your game reveals this on purpose, store what was revealed in the state,',
-  'and leave a value that the player now knows out of "secrets". See docs/build/secrets.md.',
+  'These are the states after the event, and the comparison is statistical. If your game reveals this on purpose,',
+  'store what was revealed in the state, and make "secrets" leave out what the player now knows or can rule out.',
+  'See docs/build/secrets.md.',
 ]
 
 type InBothWorlds<Value> = readonly [real: Value, second: Value]

@@ -10,7 +10,7 @@ import type {
 import type { RulesPlayer } from '../../backend/matches/rules/rules.ts'
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 import { RulesBugError } from '../rules-bug.ts'
-import { runWithCpuLimit } from '../test-runner.ts'
+import { runWithCpuLimit, TIMEOUT_FAILURE } from '../test-runner.ts'
 import { readSecrets, type SecretGroup } from './secrets.ts'
 
 /** An event that a test match has sent to the rules. */
@@ -141,8 +141,14 @@ export class Observer {
     return 'json' in result ? parseWithEscapedKeys(result.json) : undefined
   }
 
+  /** Other failures in a second world are ignored, but thousands of timeouts would take hours. */
   #run(call: RulesCall): CallResult {
-    return runWithCpuLimit(this.#rules.runner, call).result
+    const { result } = runWithCpuLimit(this.#rules.runner, call)
+    if ('failure' in result && result.failure === TIMEOUT_FAILURE)
+      throw new RulesBugError(
+        'the rules timed out during the leak check; look for a loop that never ends in a state that "secrets" allows, such as one with the same card twice',
+      )
+    return result
   }
 }
 

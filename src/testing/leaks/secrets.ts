@@ -13,6 +13,7 @@ interface Secret {
 
 export interface SecretGroup {
   readonly secrets: readonly Secret[]
+  readonly keys: readonly string[] | undefined
   /** What each secret could be, as with a vote. Without this list, the secrets trade places, as cards do. */
   readonly values: readonly string[] | undefined
 }
@@ -40,7 +41,7 @@ export function readSecrets(stateJson: string, located: readonly LocatedSecrets[
           secrets.push({ path: [...holderPath, key], json })
       }
     }
-    return { secrets, values }
+    return { secrets, keys, values }
   })
 }
 

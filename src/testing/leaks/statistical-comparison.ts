@@ -9,9 +9,9 @@ import type { Observer, World } from './observer.ts'
 import type { SecondWorld } from './second-worlds.ts'
 import { type Change, changeAll, hiddenDifferences } from './secrets.ts'
 
-/** A field that is unrelated to a secret predicts it this often in both worlds with a probability of at most 1 in 4^12. */
+/** An unrelated field predicts a coin correctly this many times in both worlds only once in 16 million comparisons. */
 const MIN_PREDICTIONS = 12
-/** A good hint can be right 12 times in a row. But it has few values, so it recurs often in this many repeats, and errs. */
+/** A strong hint, such as "a high card", can be right 12 times in a row. This many repeats give it time to be wrong. */
 const MIN_REPEATS = 300
 /** Enough for one card out of 52 to recur `MIN_PREDICTIONS` times. */
 const MAX_REPEATS = 2_000
@@ -22,6 +22,8 @@ interface Experiment {
   readonly field: Path
   /** Whether each repeat also deals the secrets again, in addition to drawing other random numbers. */
   readonly redeals: boolean
+  /** True if the worlds differ in a random number, and not in a secret that existed before. */
+  readonly isDrawn: boolean
   readonly random: RandomStream
 }
 
@@ -41,13 +43,14 @@ export function compareOutcomes(observer: Observer, second: SecondWorld, random:
 
   // Step 3: if the states differ in more than their secrets, the rules may have stored a hint on purpose, such as "Bob
   // has no hearts". A hint tells our two worlds apart, but it does not name Bob's card among all possible deals. The
-  // field must then pass step 4 in other deals too.
+  // field must then pass step 4 in other deals too. The same goes for a changed random number, which can decide a hint.
   const differsElsewhere = replaceAt(real.after.stateJson, differences) !== second.after.stateJson
-  const redeals = differsElsewhere || !second.changes
+  const isDrawn = !second.changes
+  const redeals = differsElsewhere || isDrawn
 
   // Step 4: the field must predict the secret when the event is repeated. At a showdown, Bob shows his king, and the deck
   // is shuffled. With the same random numbers, the king always lands in the same place. With others, it does not.
-  const experiment = { observer, field, redeals, random }
+  const experiment = { observer, field, redeals, isDrawn, random }
   const predictedInReal = findPredicted(experiment, real, differences)
   const predictedInBoth = findPredicted(experiment, second, predictedInReal)
 
@@ -63,9 +66,12 @@ function haveSameValues(a: readonly Change[], b: readonly Change[]): boolean {
   return valuesOf(a) === valuesOf(b)
 }
 
-/** Returns the secrets that have their value from `world` in every repeat in which the field has its value from `world`. */
+/**
+ * Repeats the event, and looks at the repeats in which the player receives the same field as in `world`. A secret is
+ * predicted if, in all of those, it has the same value as in `world`.
+ */
 function findPredicted(experiment: Experiment, world: World, candidates: readonly Change[]): Change[] {
-  const { field, redeals } = experiment
+  const { field, redeals, isDrawn } = experiment
   const original = statesOf(world)
   const predictions = new Map(candidates.map((secret) => [secret, 0]))
 
@@ -78,8 +84,8 @@ function findPredicted(experiment: Experiment, world: World, candidates: readonl
 
     const repeated = statesOf(repeat)
     for (const [secret, correctCount] of predictions) {
-      // Bob has replaced his first card. In another deal, he replaces his third, which says nothing about the first.
-      if (redeals && wasWritten(original, secret) && !wasWritten(repeated, secret)) continue
+      // Bob has drawn a new first card. In another deal, he draws a new third one, which says nothing about the first.
+      if (isDrawn && hasChanged(original, secret) && !hasChanged(repeated, secret)) continue
 
       const isCorrect = jsonAt(repeated.after, secret.path) === jsonAt(original.after, secret.path)
       if (isCorrect) predictions.set(secret, correctCount + 1)
@@ -111,6 +117,6 @@ function statesOf({ call, after }: World) {
   }
 }
 
-function wasWritten({ before, after }: ReturnType<typeof statesOf>, { path }: Change): boolean {
+function hasChanged({ before, after }: ReturnType<typeof statesOf>, { path }: Change): boolean {
   return jsonAt(before, path) !== jsonAt(after, path)
 }

@@ -29,6 +29,8 @@ const PROBABILITIES = {
 }
 /** How often the players get to move before a pending task is answered. */
 const SLOW_ANSWER_PROBABILITY = 0.3
+/** Shrinking repeats the leak check for every shorter game that it tries, so it takes fewer samples than a test. */
+const SHRINKING_LEAK_SAMPLES = 50
 
 export type PlaytestQueue = Pick<
   MatchConfig,
@@ -178,7 +180,7 @@ export class RandomGame {
       if (this.#settings.hasSecrets) this.#match.assertNoLeak(1)
     } catch (error) {
       // Only a call that fails belongs in the recording.
-      this.#record('assertNoLeak')
+      this.#record('assertNoLeak', SHRINKING_LEAK_SAMPLES)
       throw error
     }
   }

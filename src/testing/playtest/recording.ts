@@ -11,7 +11,8 @@ export type Action =
   | readonly [method: 'join', player: TestPlayer]
   | readonly [method: 'advance', ms: number]
   | readonly [method: 'assertTimerFits', maxMinutes: number]
-  | readonly [method: 'assertTimerFits' | 'assertNotStuck' | 'assertNoModuleState' | 'assertNoLeak']
+  | readonly [method: 'assertTimerFits' | 'assertNotStuck' | 'assertNoModuleState']
+  | readonly [method: 'assertNoLeak', samples: number]
 
 export interface Step {
   readonly action: Action

@@ -28,6 +28,7 @@ export function locateSecrets(state: unknown, declare: () => unknown): LocatedSe
       throw new Error('"values" must be an array of JSON values')
 
     const holderPaths = [...new Set(holders)].map((holder) => paths.get(holder) ?? rejectHolder(holder))
+    if (!keys && !values) holders.forEach(checkInterchangeable)
     return { holderPaths, keys: keys?.map(String), values }
   })
 }
@@ -40,6 +41,17 @@ function pathsOfObjects(state: unknown): Map<unknown, string[]> {
     for (const [key, value] of Object.entries(Object(object)))
       if (typeof value === 'object' && value !== null) paths.set(value, [...path, key])
   return paths
+}
+
+/** Without `keys`, a seat's hand would trade places with its user ID, and the changed view would look like a leak. */
+function checkInterchangeable(holder: unknown): void {
+  if (!isObject(holder)) return
+
+  const types = Object.values(holder).flatMap((value) => (value === null ? [] : typeof value))
+  if (new Set(types).size > 1)
+    throw new Error(
+      `the fields ${Object.keys(holder).join(', ')} have different types, so they cannot trade places; name the secret ones in "keys", or list the array that holds this object`,
+    )
 }
 
 function rejectHolder(holder: unknown): never {

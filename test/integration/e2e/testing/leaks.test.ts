@@ -28,6 +28,7 @@ export function reduce(state, { move }, { settings: variant, nowMs, random }) {
     'a result': () => ({ result: coin, log: [{ data: coin }] }),
     'a revealed coin': () => ({ state: { ...state, isShown: true }, log: [{ data: coin }] }),
     'a coin that is shown and tossed again': () => ({ state: { ...state, coin: random() < 0.5 ? coin : 3 - coin }, log: [{ data: coin }] }),
+    'a coin that is stored and tossed again': () => ({ state: { ...state, last: coin, coin: random() < 0.5 ? coin : 3 - coin }, summary: coin }),
   }
   return { state, ...outcomes[variant]?.() }
 }
@@ -38,6 +39,7 @@ export const spectate = ({ variant, coin }) => (variant === 'spectate' ? { coin 
 export function secrets(state, me) {
   const mistakes = {
     'no array': { in: [state] },
+    'no keys': [{ in: [state] }],
     'a copy': [{ in: [state.cards.slice()] }],
     'the secrets themselves': [{ in: state.cards }],
     'a misspelled field': [{ in: [state], key: ['coin'] }],
@@ -58,8 +60,8 @@ describe('assertNoLeak', () => {
   let rules: TestRules
   beforeAll(() => void (rules = loadTestRules(writeRules('coin.js', COIN))))
 
-  function play(variant: string): TestMatch {
-    const match = new TestMatch(rules, { players: ['ann', 'bob'], settings: variant })
+  function play(variant: string, seed = 1): TestMatch {
+    const match = new TestMatch(rules, { players: ['ann', 'bob'], settings: variant, seed })
     catchRejection(() => match.move('ann', 'look'))
     return match
   }
@@ -87,12 +89,14 @@ describe('assertNoLeak', () => {
     'a result',
     'a revealed coin',
     'a coin that is shown and tossed again',
+    'a coin that is stored and tossed again',
   ])('[LEAK-1903] accepts %s', (variant) => {
-    expect(() => play(variant).assertNoLeak()).not.toThrow()
+    for (const seed of [1, 2, 3, 4]) expect(() => play(variant, seed).assertNoLeak(20)).not.toThrow()
   })
 
   it.each([
     ['no array', 'must return an array'],
+    ['no keys', 'name the secret ones in "keys"'],
     ['a copy', '"in" lists a copy'],
     ['the secrets themselves', '"in" lists 1, but must list the arrays or objects'],
     ['a misspelled field', '"key" is not a known field'],
@@ -132,6 +136,14 @@ describe('a playtest', () => {
       status: 0,
       stderr: expect.stringContaining('never named a value'),
     })
+  })
+
+  it('[LEAK-1902] warns of a misspelled key beside a valid group', async () => {
+    writeRules(
+      'typo.js',
+      source.replace('played, drawn', 'played').replace('CARDS }]', "CARDS }, { in: seats, keys: ['rol'] }]"),
+    )
+    expect((await playtest('typo.js', '--games', '2')).stderr).toContain('under the key "rol"')
   })
 
   it('[LEAK-1902] suggests the export only if the players have different views', async () => {
