@@ -11,7 +11,6 @@ import { checkInvitation, createRematchLobby } from '../backend/matches/lobbies/
 import type { LobbyMatch } from '../backend/matches/match.ts'
 import { currentMembers, isNonmember } from '../backend/matches/roster.ts'
 import type { Rules } from '../backend/matches/rules/rules.ts'
-import type { OnTask } from '../backend/matches/tasks/on-task.ts'
 import { seededSecret, standaloneLobby } from '../backend/matchmaking/standalone-match.ts'
 import { check } from '../client/arguments.ts'
 import { GamemeshError } from '../client/errors.ts'
@@ -150,8 +149,8 @@ export class LocalGame<Game extends GameTypes = GameTypes> {
   #run(game: SavedGame): MatchHost {
     return new MatchHost(game.row, game.nowMs, {
       config: this.#setup.config,
-      onTask: this.#options.onTask as OnTask | undefined,
-      isPaused: !!globalThis.document?.hidden,
+      onTask: this.#options.onTask,
+      isPaused: globalThis.document?.hidden ?? false,
       save: (row, nowMs) => this.#save({ ...game, row, nowMs }),
     })
   }

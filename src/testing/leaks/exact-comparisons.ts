@@ -30,8 +30,8 @@ export function compareErrors(observer: Observer, random: RandomStream): void {
 
   const stateJson = replaceAt(call.stateJson, changes)
   for (const eventJson of [call.eventJson, probeFor(changes[0].from, call.eventJson, random)]) {
-    const real = eventJson === call.eventJson ? observer.real : observer.play({ ...call, eventJson })
-    const second = observer.play({ ...call, eventJson, stateJson })
+    const real = eventJson === call.eventJson ? observer.real : observer.attempt({ ...call, eventJson })
+    const second = observer.attempt({ ...call, eventJson, stateJson })
     if (real.hasFailed || second.hasFailed || real.error === second.error) continue
 
     const moveJson = jsonAt(parseWithEscapedKeys(eventJson), ['move'])

@@ -46,7 +46,8 @@ export class LeakCheck {
   }
 
   #checkSample(played: PlayedEvent, sample: number): void {
-    const { call, isRejected } = played
+    const { call, returned } = played
+    const isRejected = returned.stateJson === undefined
     const { type, userId: actorId } = JSON.parse(call.eventJson)
     // Every choice follows from the event, so a replay finds the same leak.
     const random = seededStream(call.seed.eventNumber, `${call.seed.secret} ${call.eventJson} ${sample}`)

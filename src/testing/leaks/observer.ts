@@ -4,6 +4,7 @@ import { HIDDEN_ERROR } from '../../backend/matches/rules/reduce.ts'
 import type {
   CallResult,
   ReduceCall,
+  Returned,
   RulesCall,
   RulesRunner,
 } from '../../backend/matches/rules/rules-runner.ts'
@@ -16,7 +17,7 @@ import { readSecrets, type SecretGroup } from './secrets.ts'
 /** An event that a test match has sent to the rules. */
 export interface PlayedEvent {
   readonly call: ReduceCall
-  readonly isRejected: boolean
+  readonly returned: Returned
   /** The values that these fields keep if the outcome omits them. */
   readonly previous: {
     readonly turn: readonly string[]
@@ -63,7 +64,7 @@ export class Observer {
   readonly #nowMs: number
   readonly #viewsByState = new Map<string, Views | undefined>()
 
-  constructor(rules: ObservedRules, { call, previous }: PlayedEvent, userId: string) {
+  constructor(rules: ObservedRules, { call, returned, previous }: PlayedEvent, userId: string) {
     const event = JSON.parse(call.eventJson)
     this.userId = userId
     this.#rules = rules
@@ -73,26 +74,19 @@ export class Observer {
 
     // The rules cannot say what was secret from a player who was not in the match yet.
     const isNewcomer = event.type === 'start' || (event.type === 'join' && event.userId === userId)
-    this.real = this.play(call)
+    this.real = this.#toWorld(call, returned)
     this.secretsBefore = isNewcomer ? [] : this.#realSecrets(call.stateJson)
     this.secretsAfter = this.real.after ? this.#realSecrets(this.real.after.stateJson) : []
   }
 
   play(call: ReduceCall): World {
+    return this.#toWorld(call, this.#run(call))
+  }
+
+  /** Like `play`, but it saves the time that the views take, because it only reports whether the event was accepted. */
+  attempt(call: ReduceCall): Omit<World, 'after'> {
     const result = this.#run(call)
-    if (!('json' in result) || result.logJson === LOG_TOO_LARGE) return { call, hasFailed: true }
-
-    const { json, stateJson, resultJson, logJson = '[]' } = result
-    const { error, drawCount, ...fields } = JSON.parse(json)
-    if (typeof error === 'string') return { call, error: drawCount > 0 ? HIDDEN_ERROR : error }
-
-    const outcome = validOutcome({ ...fields, state: stateJson, log: JSON.parse(logJson) })
-    if (!outcome) return { call, hasFailed: true }
-    if (resultJson !== undefined || outcome.remove?.includes(this.userId)) return { call }
-
-    const views = this.views(outcome.state)
-    if (!views) return { call, hasFailed: true }
-    return { call, after: { stateJson: outcome.state, received: this.#receive(outcome, views) } }
+    return 'json' in result && result.stateJson !== undefined ? { call } : this.#toWorld(call, result)
   }
 
   /** Returns undefined if the rules fail. */
@@ -113,6 +107,22 @@ export class Observer {
     const result = this.#run({ isSecrets: true, stateJson, userId: this.userId, nowMs: this.#nowMs })
     if ('json' in result) return readSecrets(stateJson, JSON.parse(result.json))
     return 'failure' in result ? new RulesBugError(`secrets failed: ${result.failure}`, result.stack) : []
+  }
+
+  #toWorld(call: ReduceCall, result: CallResult): World {
+    if (!('json' in result) || result.logJson === LOG_TOO_LARGE) return { call, hasFailed: true }
+
+    const { json, stateJson, resultJson, logJson = '[]' } = result
+    const { error, drawCount, ...fields } = JSON.parse(json)
+    if (typeof error === 'string') return { call, error: drawCount > 0 ? HIDDEN_ERROR : error }
+
+    const outcome = validOutcome({ ...fields, state: stateJson, log: JSON.parse(logJson) })
+    if (!outcome) return { call, hasFailed: true }
+    if (resultJson !== undefined || outcome.remove?.includes(this.userId)) return { call }
+
+    const views = this.views(outcome.state)
+    if (!views) return { call, hasFailed: true }
+    return { call, after: { stateJson: outcome.state, received: this.#receive(outcome, views) } }
   }
 
   #realSecrets(stateJson: string): SecretGroup[] {

@@ -68,6 +68,8 @@ function withOtherChoice(observer: Observer, random: RandomStream): SecondWorld 
  * exactly once. In `{ round: 2, bid: 2 }`, we could not know which number is the secret.
  */
 function replaceChoice(eventJson: string, changes: readonly Change[]): string | undefined {
+  if (changes.length === 0) return undefined
+
   const event = Object(parseWithEscapedKeys(eventJson))
   const field = event.type === 'answer' ? 'answer' : 'move'
   const replacements = allPaths(event[field], [field]).flatMap((path) =>

@@ -3,6 +3,7 @@
 // the reports.
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 import type { RandomStream } from '../../base/rng.ts'
+import { compareViews } from './exact-comparisons.ts'
 import { firstDifference, jsonAt, type Path, replaceAt } from './json-paths.ts'
 import { fieldLeak } from './leak-error.ts'
 import type { Observer, World } from './observer.ts'
@@ -53,10 +54,12 @@ export function compareOutcomes(observer: Observer, second: SecondWorld, random:
   const experiment = { observer, field, redeals, isDrawn, random }
   const predictedInReal = findPredicted(experiment, real, differences)
   const predictedInBoth = findPredicted(experiment, second, predictedInReal)
+  if (predictedInBoth.length === 0) return
 
+  // If the views alone show the leak, the report can be certain of it.
+  compareViews(observer, differences)
   const received = [real.after.received, second.after.received] as const
-  if (predictedInBoth.length > 0)
-    throw fieldLeak(observer.userId, predictedInBoth, field, received, 'statistical')
+  throw fieldLeak(observer.userId, predictedInBoth, field, received, 'statistical')
 }
 
 /** Ignores the paths, because an event can move a secret, for example from the deck to a hand. */

@@ -11,7 +11,7 @@ import { callCli } from '#support/cli.ts'
 import { applyDiff } from '#support/guide-project.ts'
 import { readProjectFile } from '#support/project-files.ts'
 
-/** Only Bob may know the coin. The match's settings choose what the rules do wrong. */
+/** Only Bob may know the coin and the cards. The match's settings choose what the rules do wrong. */
 const COIN = `
 export function reduce(state, { move }, { settings: variant, nowMs, random }) {
   if (!state) return { state: { variant, coin: 1, cards: [1, 2] } }
@@ -28,7 +28,7 @@ export function reduce(state, { move }, { settings: variant, nowMs, random }) {
     'a result': () => ({ result: coin, log: [{ data: coin }] }),
     'a revealed coin': () => ({ state: { ...state, isShown: true }, log: [{ data: coin }] }),
     'a coin that is shown and tossed again': () => ({ state: { ...state, coin: random() < 0.5 ? coin : 3 - coin }, log: [{ data: coin }] }),
-    'a coin that is stored and tossed again': () => ({ state: { ...state, last: coin, coin: random() < 0.5 ? coin : 3 - coin }, summary: coin }),
+    'cards that are shown and shuffled': () => ({ state: { ...state, shown: state.cards, cards: random() < 0.5 ? state.cards : state.cards.toReversed() }, summary: state.cards }),
   }
   return { state, ...outcomes[variant]?.() }
 }
@@ -44,7 +44,7 @@ export function secrets(state, me) {
     'the secrets themselves': [{ in: state.cards }],
     'a misspelled field': [{ in: [state], key: ['coin'] }],
   }
-  return mistakes[state.variant] ?? (me === 'bob' || state.isShown ? [] : [{ in: [state], keys: ['coin'], values: [1, 2] }])
+  return mistakes[state.variant] ?? (me === 'bob' || state.isShown ? [] : [{ in: [state], keys: ['coin'], values: [1, 2] }, { in: [state.cards] }])
 }`
 
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-leaks-'))
@@ -89,7 +89,7 @@ describe('assertNoLeak', () => {
     'a result',
     'a revealed coin',
     'a coin that is shown and tossed again',
-    'a coin that is stored and tossed again',
+    'cards that are shown and shuffled',
   ])('[LEAK-1903] accepts %s', (variant) => {
     for (const seed of [1, 2, 3, 4]) expect(() => play(variant, seed).assertNoLeak(20)).not.toThrow()
   })
