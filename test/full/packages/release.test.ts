@@ -19,7 +19,7 @@ const read = (path: string) => readFileSync(join(clone, path), 'utf8')
 beforeAll(async () => {
   clone = mkdtempSync(join(tmpdir(), 'gamemesh-release-'))
   const sources = (await shell("git ls-files -- ':!test'", ROOT)).trim().split('\n')
-  for (const path of [...sources, 'dist/web', 'dist/backend/telemetry/otel-sdk.js'])
+  for (const path of [...sources, 'dist/web', 'dist/local/index.js', 'dist/backend/telemetry/otel-sdk.js'])
     cpSync(join(ROOT, path), join(clone, path), { recursive: true })
 
   await shell(`npm version ${VERSION} --no-git-tag-version`, clone)
