@@ -233,7 +233,7 @@ const SUBJECTS: readonly Subject[] = [
       ],
       [
         'Wait before a live rematch can start without everyone',
-        `${time(REMATCH_WAIT_MS)} after the first offer`,
+        `${time(REMATCH_WAIT_MS)} after the first offer that still stands`,
         problem('not_enough_players'),
       ],
       [

@@ -15,7 +15,7 @@ import { parseGame, type SavedGame, serializeGame } from './saved-game.ts'
  * second one opens, the second tab finds that the save is not the one that it has read, and stops too.
  *
  * A browser needs a few milliseconds to show one tab's write to another. Only a script can open a game and move in two
- * tabs within that time. One of its moves is then lost, and that tab stops with the same error.
+ * tabs within that time. One of its moves is then lost, and at least one tab stops with the same error.
  */
 export class SaveSlot {
   readonly #storage: SaveStorage | undefined

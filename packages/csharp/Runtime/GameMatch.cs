@@ -409,7 +409,8 @@ namespace Gamemesh
         /// <summary>
         /// Offers or accepts a rematch, and returns the new match without waiting for the others.
         /// That match starts when everyone who stayed until the end has accepted. In a live queue,
-        /// its host can also start it 15 seconds after the first offer. To withdraw, leave it.
+        /// its host can also start it 15 seconds after the first offer that still stands. To
+        /// withdraw, leave it.
         /// </summary>
         public Task<GameMatch> RematchAsync(CancellationToken cancellationToken = default) =>
             _platform.ClientContext.RunAsync(() => RequestRematchAsync(cancellationToken));

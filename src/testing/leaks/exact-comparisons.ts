@@ -20,7 +20,7 @@ export function compareViews(observer: Observer, changes: readonly Change[]): vo
 }
 
 /**
- * Ann attacks Bob, and is told that he has a shield. A rejected move costs her nothing, and nobody else sees it, so she
+ * Ann attacks Bob, and the error says he has a shield. A rejected move costs her nothing, and nobody else sees it, so she
  * could probe every hand this way. Neither the rejection nor its message may depend on a secret.
  */
 export function compareErrors(observer: Observer, random: RandomStream): void {

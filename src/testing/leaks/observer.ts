@@ -32,7 +32,7 @@ interface Views {
   readonly spectate: unknown
 }
 
-/** Everything that reaches a player after an event. Nobody is sent a live match's timer, but they see when it fires. */
+/** Everything that reaches a player after an event. That includes the timer, because players see when it fires. */
 export type Received = Views & PlayedEvent['previous'] & { readonly log: readonly unknown[] }
 
 /** One run of the event. */
