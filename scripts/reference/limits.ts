@@ -12,7 +12,12 @@ import { MAX_TOKEN_LENGTH } from '../../src/backend/auth/player-tokens.ts'
 import { MAX_TOKENS } from '../../src/backend/auth/token-list.ts'
 import { MAX_QUEUES } from '../../src/backend/config/queue-file.ts'
 import { MAX_CONSOLES } from '../../src/backend/console/console-feeds.ts'
-import { MAX_MESSAGES_PER_SECOND, PLAYERS_BYTES_PER_TICK } from '../../src/backend/live/feed.ts'
+import {
+  MAX_MESSAGES_PER_SECOND,
+  MAX_QUEUED_BYTES,
+  PLAYERS_BYTES_PER_TICK,
+  SLOW_CLIENT_TIMEOUT_MS,
+} from '../../src/backend/live/feed.ts'
 import { MAX_SOCKETS_PER_PLAYER } from '../../src/backend/live/player-sockets.ts'
 import { MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '../../src/backend/live/protocol.ts'
 import { MAX_BUFFERED_CHUNKS, MAX_FRAGMENTS } from '../../src/backend/live/web-sockets.ts'
@@ -169,6 +174,11 @@ const SUBJECTS: readonly Subject[] = [
         'Messages from a game server or an operator',
         `${MAX_MESSAGES_PER_SECOND} per second`,
         'The socket closes with 4429.',
+      ],
+      [
+        'Messages that wait for a slow client, counting only the latest of each match',
+        `${bytes(MAX_QUEUED_BYTES)}, and ${time(SLOW_CLIENT_TIMEOUT_MS)} without progress`,
+        'The socket closes with 1013.',
       ],
       ['Players in one `watch`', count(MAX_WATCHED_PLAYERS), problem('invalid_message')],
       [

@@ -230,7 +230,7 @@ export function createCluster(
     const client = new Client()
     const feed = new Feed(client, 'session', ANONYMOUS, { after: 0, ...query }, runtime.monotonicNowMs())
     client.ping = () => {
-      if (client.respondsToPings) feed.lastReceivedAtMs = runtime.monotonicNowMs()
+      if (client.respondsToPings) feed.handlePong(runtime.monotonicNowMs())
     }
     const playerFeed = new PlayerFeed(feed, userId, { moves: NO_MOVES, watchers, viewer, runtime })
     let unfollow = followedTickets?.addFeed(userId, playerFeed)

@@ -116,6 +116,25 @@ export class MatchWatchers {
     void this.#retry(deliver, (attempts) => attempts < MAX_CHANGE_ATTEMPTS).then(forget)
   }
 
+  /** Returns a row that a socket had no room for, or a later one. Retries for as long as the row is wanted. */
+  async readAgain(
+    userId: string,
+    { matchId, version }: Pick<Match, 'matchId' | 'version'>,
+    isWanted: () => boolean,
+  ): Promise<Match | undefined> {
+    const { localMatches } = this.#deps
+    let row: Match | undefined
+    const isBehind = () => (row?.version ?? 0) < version
+
+    await this.#retry(async (deadline) => {
+      const match = localMatches.open(matchId)
+      row = match.row
+      if (isBehind()) row = await match.read('local', deadline)
+      if (isBehind()) row = await localMatches.open(matchId).read('serial', deadline)
+    }, isWanted)
+    return row && mayWatch(row, userId) ? row : undefined
+  }
+
   /** While the match is followed, its `LocalMatch` polls it and fires its timer on time. */
   #open(userId: string, feed: WatchFeed, watch: Watch, matchId: string): void {
     const { localMatches } = this.#deps

@@ -73,7 +73,7 @@ describe('a move on the socket', () => {
     expect(bob.rawMessages).toEqual([stateMessage])
   })
 
-  it('[LIVE-707] has the state in its response if the backlog could let the response overtake it', async () => {
+  it('[LIVE-707] keeps its response behind the state in the backlog, even after a newer state', async () => {
     const { connect, post, advance } = await startMatch()
     const alice = await connect('alice', ALICE)
     alice.unsentBytes = Infinity
@@ -83,9 +83,10 @@ describe('a move on the socket', () => {
     alice.unsentBytes = 0
     await advance(1_000)
     expect(alice.rawMessages).toMatchObject([
-      { type: 'move_applied', match: { state: { events: ['start', 'move alice'] } } },
       { type: 'match', match: { state: { events: ['start', 'move alice', 'move bob'] } } },
+      { type: 'move_applied' },
     ])
+    expect(alice.rawMessages[1]).not.toHaveProperty('match')
   })
 
   it('[LIVE-708] is applied once if it is also sent over HTTP, in either order', async () => {

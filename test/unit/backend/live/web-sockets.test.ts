@@ -6,6 +6,7 @@ import { CLOSE, MAX_MESSAGE_BYTES } from '#src/backend/live/protocol.ts'
 import { acceptWebSocket } from '#src/backend/live/web-sockets.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { type HttpServer, listen } from '#src/platform/http/listen.ts'
+import type { ClientSocket } from '#src/platform/http/sockets.ts'
 import { Wire } from '#support/e2e/http-wire.ts'
 import { CLOSE_FRAME, TEXT_FRAME } from '#support/e2e/websocket-frames.ts'
 import { eventually } from '#support/eventually.ts'
@@ -31,6 +32,7 @@ const longHeader = (length: number) => Buffer.from([TEXT_FRAME, 0xfe, length >> 
 let server: HttpServer
 let wire: Wire
 let messages: string[]
+let serverSide: ClientSocket
 let accepted: PromiseWithResolvers<Socket>
 let closed: PromiseWithResolvers<void>
 
@@ -41,7 +43,10 @@ beforeEach(async () => {
   const listener = { message: (text: string) => void messages.push(text), pong() {}, closed: closed.resolve }
   server = await listen(
     (req, res) => {
-      acceptWebSocket(req, res, () => listener)
+      acceptWebSocket(req, res, (socket) => {
+        serverSide = socket
+        return listener
+      })
       accepted.resolve(req.socket)
     },
     { host: '127.0.0.1', port: 0, log: silentLogger, shouldUpgrade: () => true },
@@ -90,6 +95,22 @@ it.each(FLOODS.flatMap((flood) => ['with', 'after'].map((when) => [when, ...floo
     expect(parsed).toBeLessThan(300)
   },
 )
+
+it('[LIVE-1960] the pongs that the server has requested do not count as a flood', async () => {
+  wire.write(HANDSHAKE)
+  await accepted.promise
+  for (let count = 0; count < 50; count++) {
+    serverSide.ping()
+    wire.write(Buffer.from(oneByteFrame(PONG_FRAME)))
+  }
+
+  wire.write(Buffer.from(oneByteFrame(TEXT_FRAME)))
+  await eventually(
+    'the message arrives or the socket closes',
+    () => messages.length > 0 || !serverSide.isOpen,
+  )
+  expect(messages).toEqual(['x'])
+})
 
 it('[LIVE-1524] the rest of a flood is not read', async () => {
   wire.write(HANDSHAKE, Buffer.alloc(7_000_000, Buffer.from(oneByteFrame(TEXT_FRAME))))
