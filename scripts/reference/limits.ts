@@ -281,7 +281,13 @@ const SUBJECTS: readonly Subject[] = [
     introduction:
       'Each server applies the time limits separately. They protect against bugs, and are not a sandbox: rules have no memory limit.',
     rows: [
-      ['State, view or result', bytes(match.MAX_STATE_BYTES), problem('rules_failed')],
+      [
+        'State',
+        `${bytes(match.MAX_STATE_BYTES)}, or up to ${bytes(match.MAX_RULES_STATE_BYTES)} with [\`max_state_kib\`](queues.md#max_state_kib)`,
+        problem('rules_failed'),
+      ],
+      ['View', `The limit of the state, up to ${bytes(match.MAX_VIEW_BYTES)}`, problem('rules_failed')],
+      ['Result', bytes(match.MAX_STATE_BYTES), problem('rules_failed')],
       ['`summary`', bytes(MAX_SUMMARY_BYTES), problem('rules_failed')],
       [
         "Time for the module's top-level code",

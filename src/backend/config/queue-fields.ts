@@ -1,5 +1,10 @@
 import { z } from 'zod'
-import { MAX_MATCH_PLAYERS } from '../matches/match-config.ts'
+import {
+  MAX_MATCH_PLAYERS,
+  MAX_RULES_STATE_BYTES,
+  MAX_STATE_BYTES,
+  MAX_VIEW_BYTES,
+} from '../matches/match-config.ts'
 import { DEFAULT_AWAY_MS } from '../matches/presence/presence.ts'
 import { MAX_SKILL, type WideningLimit } from '../matchmaking/queue.ts'
 
@@ -128,6 +133,10 @@ const FIELDS = {
   rules: optional(
     PATH,
     'The rules module that runs the matches on the servers. It cannot be combined with `allocator`.',
+  ),
+  max_state_kib: optional(
+    integer(MAX_STATE_BYTES / 1024, MAX_RULES_STATE_BYTES / 1024),
+    `The largest state that the rules can return, in KiB of JSON. A view has the same limit, up to ${MAX_VIEW_BYTES / 1024} KiB. It requires \`rules\`. A higher limit also applies to running matches, and a lower one only to new matches. Default: \`${MAX_STATE_BYTES / 1024}\``,
   ),
   async: field(
     BOOLEAN,

@@ -104,6 +104,7 @@ function parseQueue(
   const ticketsBy = read('tickets_by')
   const rulesPath = read('rules')
   const awaySeconds = read('away_seconds')
+  const maxStateKib = read('max_state_kib')
   const queue: Omit<Queue, 'digest'> = {
     name,
     teams,
@@ -120,6 +121,7 @@ function parseQueue(
     backfillsPrivate: read('backfill_private'),
     allowsRejoin: read('rejoin') || undefined,
     rules: rulesPath === undefined ? undefined : loadModule(rulesPath),
+    maxStateBytes: maxStateKib === undefined ? undefined : maxStateKib * 1024,
     allocator: read('allocator'),
     allocatorTimeoutMs: toMs(read('allocator_timeout_seconds')),
     allocationWaitMs: toMs(read('allocation_wait_seconds')),
@@ -132,6 +134,7 @@ function parseQueue(
     report('rules and allocator cannot both be set')
   if (teams > 1 && queue.minPlayers === 1 && rulesPath === undefined)
     report('min_players must be at least 2, unless the queue has rules that play for the empty teams')
+  if (maxStateKib !== undefined && rulesPath === undefined) report('max_state_kib needs rules')
   if (queue.isAsync && rulesPath === undefined) report('async needs rules')
   for (const key of queue.isAsync ? LIVE_SETTINGS : [])
     if (settings[key]) report(`${key} does not apply to an async queue; remove it`)

@@ -38,6 +38,8 @@ export interface MatchFields {
   /** The `…Json` fields are kept as strings, because parsing a malicious value can take 20 ms. */
   readonly stateJson: string
   readonly stateVersion: number
+  /** The highest limit under which the rules have handled an event. Absent for the default. See `rules/state-limit.ts`. */
+  readonly maxStateBytes?: number | undefined
   /** The IDs of the most recent updates, oldest first. An update without an ID is recorded as an empty string. */
   readonly updateIds: readonly string[]
   readonly updateTimesMs: readonly number[]

@@ -21,6 +21,7 @@ import { expiryTimeMs, matchTimeMs } from './rules/match-clock.ts'
 import { QueueRules, RulesFailedError } from './rules/queue-rules.ts'
 import { reduce } from './rules/reduce.ts'
 import type { RulesRunner } from './rules/rules-runner.ts'
+import { raiseStateLimit } from './rules/state-limit.ts'
 import { TIMEOUT_MS } from './rules/time-budget.ts'
 import { isUndelivered } from './schedule.ts'
 import { failureOutcome } from './webhooks/retries.ts'
@@ -114,7 +115,7 @@ export async function checkRollout(deps: RolloutCheckDeps, limitMs: number): Pro
     result.isComplete = await scan(deps, limitMs, (row) => {
       const match = checkRow(row, queues, result, runtime.wallNowMs())
       const queue = match && queues.get(match.queue)
-      if (queue) samples.get(queue)?.add(match, random)
+      if (queue) samples.get(queue)?.add(raiseStateLimit(match, queue), random)
     })
   } catch (error) {
     result.scanError = errorMessage(error)
@@ -262,11 +263,11 @@ type Call = readonly [step: RulesFailure['step'], run: (rules: QueueRules) => un
 
 /** Lists the calls that could be next for this state, except for moves and answers, which only a player or the hook can choose. */
 function* listCalls(match: RulesMatch, queue: MatchConfig): Generator<Call> {
-  const { matchId, stateJson, timerAtMs, clock } = match
+  const { matchId, stateJson, timerAtMs, clock, maxStateBytes } = match
   const members = currentMembers(match)
   const nowMs = matchTimeMs(match)
   const view = (userId?: string) => (rules: QueueRules) =>
-    rules.call(matchId, matchId, { stateJson, userId, nowMs })
+    rules.call(matchId, matchId, { stateJson, userId, nowMs, maxStateBytes })
 
   for (const { userId } of members) yield ['view', view(userId)]
   if (queue.rules?.hasSpectate) yield ['spectate', view()]

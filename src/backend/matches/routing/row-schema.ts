@@ -106,6 +106,7 @@ const fields = z.object({
   expiresAtMs: time,
   stateJson: z.string(),
   stateVersion: z.int(),
+  maxStateBytes: z.int().optional(),
   updateIds: z.array(z.string()),
   updateTimesMs: z.array(time),
   log: log.optional(),

@@ -72,7 +72,7 @@ function viewCaller({ matchId }: Match, userId: string): string {
 }
 
 function callView(rules: QueueRules, match: Match, userId: string, nowMs: number): Returned {
-  const { matchId, stateJson } = match
+  const { matchId, stateJson, maxStateBytes } = match
   const { budget } = rules
   const caller = viewCaller(match, userId)
   const countOverruns = () =>
@@ -82,5 +82,5 @@ function callView(rules: QueueRules, match: Match, userId: string, nowMs: number
 
   const mustWait = !budget.canAffordTimeout && countOverruns() >= MAX_OVERRUN_VIEWS
   if (mustWait || budget.isSuspended(caller)) throw new RulesThrottledError()
-  return rules.call(matchId, caller, { stateJson, userId, nowMs })
+  return rules.call(matchId, caller, { stateJson, userId, nowMs, maxStateBytes })
 }

@@ -132,6 +132,8 @@ describe('the MATCH_QUEUES file', () => {
     ['backfill_private', 1],
     ['rules', ''],
     ['async', 'yes'],
+    ['max_state_kib', 15],
+    ['max_state_kib', 129],
   ])('[MATCH-20] cannot set %s to %j', (key, value) => {
     const errors = errorsFor(environmentWith({ duel: { ...DUEL, [key]: value } }))
     expect(errors).toEqual([expect.stringContaining(key)])
@@ -159,6 +161,17 @@ describe('the MATCH_QUEUES file', () => {
     expect(errorsFor(environmentWith(queues))).toEqual([
       expect.stringContaining('missing.js cannot be loaded'),
     ])
+  })
+
+  it('[RULES-1920] accepts max_state_kib only for a queue with rules', () => {
+    const cards = { ...DUEL, max_state_kib: 128 }
+    expect(errorsFor(environmentWith({ cards }))).toEqual([
+      'MATCH_QUEUES: queue "cards": max_state_kib needs rules',
+    ])
+
+    const rules = join(import.meta.dirname, '../../../support/sized-rules.ts')
+    const { queues } = loadConfig(environmentWith({ cards: { ...cards, rules } })).getSecrets()
+    expect(queues?.get('cards')?.maxStateBytes).toBe(128 * 1024)
   })
 
   it('[MATCH-962] needs rules for an async queue, and rejects the settings of live matches there', () => {
