@@ -271,7 +271,7 @@ const SUBJECTS: readonly Subject[] = [
       ['Storage of a live match', `${time(ROW_TTL_MS)} after its last change`, 'It is deleted.'],
       [
         'Matches that spectators watch on one server',
-        `${count(MAX_SPECTATED_MATCHES)}, or fewer if they are large`,
+        `${count(MAX_SPECTATED_MATCHES)}, or fewer if they have both large views and many players`,
         `Polls of further matches get ${problem('overloaded')}.`,
       ],
     ],

@@ -412,6 +412,16 @@ export function isActive(match: Match): match is ActiveMatch {
   return match.status === 'lobby' || match.status === 'placing' || match.status === 'running'
 }
 
+/** Returns the length of the state's JSON. A damaged row can lack its state. */
+export function stateLength(match: Partial<Match> | undefined): number {
+  return match?.stateJson?.length ?? 0
+}
+
+/** Returns a copy that is cheap to keep in memory. Never store it, send it or pass it to the rules. */
+export function withoutState<M extends Match>(match: M): M {
+  return { ...match, stateJson: '' }
+}
+
 /** Returns undefined unless the match rejected the player's ticket instead of starting. */
 export function rejectionReason(match: Match | undefined, userId: string): string | undefined {
   const rejection = match?.status === 'void' ? match.rejection : undefined

@@ -1,6 +1,6 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
-import { SerializedJson, stringifyJson } from '../../base/serialized-json.ts'
+import { stringifyJson } from '../../base/serialized-json.ts'
 import { rematchId } from '../matches/lobbies/rematch.ts'
 import type { Match } from '../matches/match.ts'
 import type { SpectatorResponse } from '../matches/spectators/spectated-match.ts'
@@ -41,18 +41,20 @@ export const spectatedMatchResponse = matchResponse
   })
   .meta({ id: 'SpectatedMatch' })
 
-export function serializeForSpectators(match: Match, viewJson: string | undefined): string {
+export function serializeForSpectators(match: Match): string {
   const fields = Object.entries({ ...matchSummary(match), ...lobbyView(match) }).filter(
     ([name]) => name in PUBLIC_FIELDS,
   )
   return stringifyJson({
     ...Object.fromEntries(fields),
-    state: viewJson && new SerializedJson(viewJson),
     ...(match.status === 'ended' && match.rematchOffer && { rematch_id: rematchId(match.matchId) }),
   })
 }
 
-/** Appends the clock, which is the only part that changes between the polls of one version. */
-export function spectatorBody({ json, clock }: SpectatorResponse): string {
-  return clock ? `${json.slice(0, -1)},${JSON.stringify(clockView(clock)).slice(1)}` : json
+/** Appends the view, and the clock, which is the only part that changes between the polls of one version. */
+export function spectatorBody({ detailsJson, view, clock }: SpectatorResponse): Buffer {
+  const start = detailsJson.slice(0, -1)
+  const end = clock ? `,${JSON.stringify(clockView(clock)).slice(1)}` : '}'
+  if (!view) return Buffer.from(start + end)
+  return Buffer.concat([Buffer.from(`${start},"state":`), view, Buffer.from(end)])
 }

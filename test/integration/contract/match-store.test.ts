@@ -7,6 +7,7 @@ import { EXPIRY_STEP_MS } from '#src/backend/storage/embedded/match-rows.ts'
 import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '#src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
+import { withDeadline } from '#src/base/runtime-port.ts'
 import { systemRuntime } from '#src/platform/system-runtime.ts'
 import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
 import { noStoreEvents } from '#support/no-events.ts'
@@ -81,6 +82,21 @@ matchScanContract('embedded', async () => {
     rowCount: 1_001,
     [Symbol.asyncDispose]: () => folder[Symbol.asyncDispose](),
   }
+})
+
+it('[UPG-103] the embedded store ends a page of large matches early', async () => {
+  await using folder = await openFolder()
+  const { client, store, runtime } = folder
+  const largeRow = { version: 1, data: 'x'.repeat(250_000) }
+  await Promise.all(
+    Array.from({ length: 70 }, (_, n) => client.write('matches', `${n}`, undefined, largeRow)),
+  )
+
+  const scan = (cursor?: string) =>
+    withDeadline(runtime, 60_000, (deadline) => store.matches.scanMatches(cursor, deadline))
+  const first = await scan()
+  const second = await scan(first.next)
+  expect([first.rows.length, second.rows.length, second.next]).toEqual([64, 6, undefined])
 })
 
 describe('expiry in the embedded match store', () => {

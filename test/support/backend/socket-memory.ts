@@ -1,7 +1,6 @@
 // Prints the heap that a socket retains after each kind of message. It needs its own process, in which nothing else frees memory.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
-import { getHeapSpaceStatistics } from 'node:v8'
 import type { Rules } from '#src/backend/index.ts'
 import { type ClientMessage, MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '#src/backend/live/protocol.ts'
 import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
@@ -9,8 +8,8 @@ import { MAX_MOVE_BYTES, MAX_STATE_BYTES, MOVES_PER_SECOND } from '#src/backend/
 import { MAX_METADATA_LENGTH } from '#src/backend/players/player.ts'
 import { MAX_MEASURED_REGIONS } from '#src/backend/schemas/session.ts'
 import { MAX_USER_ID_LENGTH } from '#src/backend/sessions/session.ts'
-import { collectGarbage } from '../collect-garbage.ts'
 import { directRules } from '../direct-rules.ts'
+import { heapBytes } from '../heap-bytes.ts'
 import { testQueues } from '../memory-matches.ts'
 import { serveInMemory } from '../simulation/world/sim-http.ts'
 import { bearer } from './api-fixture.ts'
@@ -168,15 +167,6 @@ async function play(
 
   assert.ok(received.has(response) && !received.has('error'), `${type} received ${[...received].join()}`)
   return client
-}
-
-/** Omits code, which V8 adds and drops at any time. */
-function heapBytes(): number {
-  collectGarbage()
-  collectGarbage()
-  return getHeapSpaceStatistics()
-    .filter((space) => !/code|trusted/.test(space.space_name))
-    .reduce((sum, space) => sum + space.space_used_size, 0)
 }
 
 function closeAll(clients: Client[]): void {

@@ -5,6 +5,7 @@ import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import { TokenBuckets } from '../../../base/token-buckets.ts'
 import type { BackgroundWork } from '../background-work.ts'
 import type { LocalMatches } from '../local-matches.ts'
+import type { MatchConfigs } from '../match-config.ts'
 import { isVisible, type Match } from '../match.ts'
 import { ASYNC_POLICY } from '../policy.ts'
 import type { MatchFeed } from '../ports.ts'
@@ -13,6 +14,8 @@ import { MAX_OPEN_SEATS } from './async-match.ts'
 
 /** Following a match keeps its row in memory, so a socket follows only the ones that it opened last. */
 const MAX_FOLLOWED_MATCHES = 3
+/** For all of a server's sockets. A state can grow at any time, so each counts as its queue's `max_state_kib`, if that is set. */
+const MAX_FOLLOWED_STATE_BYTES = 32 * 1024 * 1024
 /** The socket's other unfinished matches share one poll, at most this often, in case a change event was lost. */
 const SHARED_POLL_MS = 5_000
 const FIRST_RETRY_MS = 1_000
@@ -61,6 +64,7 @@ interface PendingChange {
 }
 
 export interface MatchWatchersDeps {
+  readonly queues: MatchConfigs
   readonly localMatches: LocalMatches
   readonly background: BackgroundWork
   readonly runtime: Runtime
@@ -73,6 +77,7 @@ export class MatchWatchers {
   /** The changes that are being read, by match ID. */
   readonly #changes = new Map<string, PendingChange>()
   readonly #opens: TokenBuckets
+  #followedStateBytes = 0
 
   constructor(deps: MatchWatchersDeps) {
     this.#deps = deps
@@ -93,7 +98,7 @@ export class MatchWatchers {
     for (const [matchId, opened] of watch.opened) {
       if (ids.includes(matchId)) continue
       watch.opened.delete(matchId)
-      opened.detach?.()
+      unfollow(opened, { isPolled: false })
       opened.feed.close()
     }
     for (const matchId of ids) if (!watch.opened.has(matchId)) this.#open(userId, feed, watch, matchId)
@@ -149,17 +154,32 @@ export class MatchWatchers {
       if (!row || !mayWatch(row, userId) || !isWanted()) return
       if (!hasOpenSeat(row, userId)) return opened.feed.sendMatch(row)
 
-      const match = localMatches.open(matchId)
-      match.accept(row)
-      opened.detach = match.attach(userId, opened.feed)
+      opened.detach = this.#follow(userId, row, opened.feed)
+      if (!opened.detach) opened.feed.sendMatch(row)
 
       const followed = [...watch.opened.values()].filter(({ detach }) => detach)
-      for (const older of followed.slice(0, -MAX_FOLLOWED_MATCHES)) {
-        unfollow(older, { isPolled: true })
+      for (const polled of opened.detach ? followed.slice(0, -MAX_FOLLOWED_MATCHES) : [opened]) {
+        unfollow(polled, { isPolled: true })
         this.#schedulePoll(userId, watch)
       }
     }
     void this.#retry(attach, isWanted)
+  }
+
+  /** Returns the function that stops following the match, or undefined if the server has no room for its row. */
+  #follow(userId: string, row: Match, feed: MatchFeed): (() => void) | undefined {
+    const { localMatches, queues } = this.#deps
+    const bytes = Math.max(row.maxStateBytes ?? 0, queues.get(row.queue)?.maxStateBytes ?? 0)
+    if (this.#followedStateBytes + bytes > MAX_FOLLOWED_STATE_BYTES) return undefined
+
+    const match = localMatches.open(row.matchId)
+    match.accept(row)
+    const detach = match.attach(userId, feed)
+    this.#followedStateBytes += bytes
+    return () => {
+      this.#followedStateBytes -= bytes
+      detach()
+    }
   }
 
   #schedulePoll(userId: string, watch: Watch): void {

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { ReportDiscard } from '../../../base/discards.ts'
 import { tryParseJson } from '../../../base/exact-json.ts'
 import { entryList, readEntries, readValue } from '../../../platform/tolerant-reader.ts'
-import type { Match } from '../match.ts'
+import { type Match, stateLength } from '../match.ts'
 import { type TicketChange, ticketChangeSchema } from './ticket-position.ts'
 import { isValidRow } from './row-schema.ts'
 
@@ -20,6 +20,11 @@ export interface MatchUpdate {
   readonly rowJson: string | undefined
   /** The new versions for the members on that server. */
   readonly versions: readonly TicketChange[]
+}
+
+/** Returns undefined if the state alone cannot fit in a message, so that such a row does not wait in the sender's queue. */
+export function serializeRow(match: Match): string | undefined {
+  return stateLength(match) > MAX_ROW_BYTES ? undefined : JSON.stringify(match)
 }
 
 /** Versions are always sent, so that a row can be left out if it does not fit, or rejected if it is invalid. */

@@ -1,4 +1,5 @@
 import { RulesThrottledError } from '../errors.ts'
+import type { MatchConfigs } from '../match-config.ts'
 import type { Match } from '../match.ts'
 import { currentMembers } from '../roster.ts'
 import type { FailureLog } from './failure-log.ts'
@@ -13,11 +14,12 @@ const MAX_VIEWERS = 4
 
 /** Computes each player's view of a state once. A view that fails can delay the others, but not fail them. */
 export class PlayerViews {
-  readonly #cache = new ViewCache()
+  readonly #cache: ViewCache
   readonly #failures: FailureLog
   readonly #runId: string | undefined
 
-  constructor(failures: FailureLog, runId: string | undefined) {
+  constructor(queues: MatchConfigs, failures: FailureLog, runId: string | undefined) {
+    this.#cache = new ViewCache(queues)
     this.#failures = failures
     this.#runId = runId
   }

@@ -2,8 +2,8 @@ import { errorMessage } from '../../../base/errors.ts'
 import { parseWithEscapedKeys } from '../../../base/exact-json.ts'
 import { fnv1a } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import type { MatchConfigs } from '../match-config.ts'
-import { isRunningWithRules, type Match } from '../match.ts'
+import { type MatchConfigs, MAX_STATE_BYTES } from '../match-config.ts'
+import { isRunningWithRules, type Match, stateLength } from '../match.ts'
 import { findMember } from '../roster.ts'
 import { drawRandom } from './calls.ts'
 import { viewTimeMs } from './match-clock.ts'
@@ -14,6 +14,8 @@ import type { RulesEvent } from './rules.ts'
 /** One summary of each bug must fit in a mesh message. */
 export const MAX_LISTED_BUGS = 20
 export const MAX_FAILURES = 500
+/** Fewer failures are kept if their states exceed the default limit. */
+const MAX_STATE_CHARACTERS = MAX_FAILURES * MAX_STATE_BYTES
 const KEEP_MS = 24 * 3_600_000
 const MAX_DRAWS = 10_000
 /** Only a call that throws reports how many numbers it drew. */
@@ -70,11 +72,7 @@ export class RecentFailures {
 
     if (this.#failures.some((kept) => kept.bugId === bugId && kept.match.matchId === match.matchId)) return
     this.#failures.push({ bugId, match, step, message, source, drawCount, atMs: this.#runtime.wallNowMs() })
-    if (this.#failures.length <= MAX_FAILURES) return
-
-    // The most frequent bug makes room, so a flood evicts only itself. Its first match stays, because the console links to it.
-    const [first, second = first] = groupByBug(this.#failures).reduce((a, b) => (b.length > a.length ? b : a))
-    this.#drop((failure) => failure === second)
+    while (this.#isOverfull()) this.#evictOne()
   }
 
   /** Returns the first failure of each bug, optionally in one match. The statistics call this often, which expires old failures. */
@@ -92,6 +90,17 @@ export class RecentFailures {
 
   erase(userId: string): void {
     this.#drop(({ match }) => findMember(match, userId) !== undefined)
+  }
+
+  #isOverfull(): boolean {
+    const characters = this.#failures.reduce((sum, { match }) => sum + stateLength(match), 0)
+    return this.#failures.length > MAX_FAILURES || characters > MAX_STATE_CHARACTERS
+  }
+
+  /** The most frequent bug makes room, so a flood evicts only itself. Its first match stays, because the console links to it. */
+  #evictOne(): void {
+    const [first, second = first] = groupByBug(this.#failures).reduce((a, b) => (b.length > a.length ? b : a))
+    this.#drop((failure) => failure === second)
   }
 
   #drop(shouldDrop: (failure: RecentFailure) => boolean): void {

@@ -1,7 +1,8 @@
+import { type MatchConfigs, MAX_STATE_BYTES, MAX_VIEW_BYTES } from '../match-config.ts'
 import type { Match } from '../match.ts'
 
 /** Room for two matches in which 100 players have the largest view, or for thousands of ordinary matches. */
-const MAX_CHARACTERS = 4_000_000
+const CAPACITY_IN_VIEWS = 250
 /** Approximates the memory of a key, so that tiny views count too. */
 const KEY_CHARACTERS = 100
 
@@ -18,7 +19,14 @@ interface Entry {
 /** Keeps the views of each match's latest state, and evicts the matches that changed longest ago. */
 export class ViewCache {
   readonly #entries = new Map<string, Entry>()
+  readonly #maxCharacters: number
   #characters = 0
+
+  constructor(queues: MatchConfigs) {
+    const stateLimits = queues.values().map(({ maxStateBytes = 0 }) => maxStateBytes)
+    const largestViewBytes = Math.min(Math.max(MAX_STATE_BYTES, ...stateLimits), MAX_VIEW_BYTES)
+    this.#maxCharacters = CAPACITY_IN_VIEWS * largestViewBytes
+  }
 
   get({ matchId, stateJson, stateVersion }: Match): Views {
     const entry = this.#entries.get(matchId)
@@ -33,7 +41,7 @@ export class ViewCache {
     this.#delete(matchId)
     this.#entries.set(matchId, { stateJson, stateVersion, views, characters })
     this.#characters += characters
-    while (this.#characters > MAX_CHARACTERS) this.#delete(this.#entries.keys().next().value as string)
+    while (this.#characters > this.#maxCharacters) this.#delete(this.#entries.keys().next().value as string)
   }
 
   #delete(matchId: string): void {

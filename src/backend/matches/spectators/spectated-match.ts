@@ -3,7 +3,7 @@ import type { ServerHealth } from '../../regions/health/server-health.ts'
 import { MIN_OUTAGE_MS } from '../../regions/outages/outages.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { expireMatch } from '../life-cycle.ts'
-import { isRunningWithRules, type Match } from '../match.ts'
+import { isRunningWithRules, type Match, type RulesMatch, withoutState } from '../match.ts'
 import type { ClockReading, MatchClock } from '../rules/match-clock.ts'
 import { readMatchRow, type RowReader } from '../versioned-rows.ts'
 import { spectateFailed, type SpectatorViews } from './spectator-views.ts'
@@ -17,31 +17,36 @@ const MAX_STALE_MS = MIN_OUTAGE_MS + 2 * READ_INTERVAL_MS
 /** If anyone still follows an expired match, its real end is stored within this time. */
 const EXPIRY_GRACE_MS = 60_000
 
+const encoder = new TextEncoder()
+
 export interface SpectatedMatchDeps extends RowReader {
   readonly views: SpectatorViews
-  /** Returns the response without its clock. */
-  readonly serialize: (match: Match, viewJson: string | undefined) => string
+  /** Returns the response without its view and its clock. */
+  readonly serialize: (match: Match) => string
   readonly clock: MatchClock
   readonly health: Pick<ServerHealth, 'problem'>
   readonly runtime: Runtime
 }
 
 export interface SpectatorResponse {
-  readonly json: string
+  readonly detailsJson: string
+  readonly view: Uint8Array | undefined
   readonly clock: ClockReading | undefined
 }
 
-interface Snapshot {
-  readonly match: Match
-  /** Undefined if `spectate` failed. */
-  readonly viewJson: string | undefined
-  readonly json: string
+/** Only what a poll needs, because a server keeps thousands. */
+interface Snapshot extends Pick<Match, 'version' | 'stateVersion' | 'status'> {
+  readonly detailsJson: string
+  /** JSON in UTF-8, which can take half the memory of a string. Undefined if `spectate` failed. */
+  readonly view: Uint8Array | undefined
+  /** The row without its state and its log, while its clock runs. */
+  readonly running: RulesMatch | undefined
 }
 
 /** One match ID that spectators poll. They share each read and its outcome, even if that is a failure. */
 export class SpectatedMatch {
   /** Approximates the memory of the snapshot. */
-  characters = 0
+  bytes = 0
   readonly #deps: SpectatedMatchDeps
   readonly #matchId: string
   /** Undefined if there is no match to show. */
@@ -89,10 +94,10 @@ export class SpectatedMatch {
         `Match ${this.#matchId} was not found, or its rules do not export spectate.`,
       )
 
-    const { match, viewJson, json } = this.#snapshot
+    const { status, detailsJson, view } = this.#snapshot
     // An ended match has no next state, and its spectators still need the result.
-    if (viewJson === undefined && match.status !== 'ended') throw spectateFailed()
-    return { json, clock: this.#readClock() }
+    if (!view && status !== 'ended') throw spectateFailed()
+    return { detailsJson, view, clock: this.#readClock() }
   }
 
   /** A paused match is served from memory, so that the spectators' countdowns stop too. */
@@ -104,8 +109,8 @@ export class SpectatedMatch {
   }
 
   #readClock(): ClockReading | undefined {
-    const match = this.#snapshot?.match
-    return match && isRunningWithRules(match) ? this.#deps.clock.read(match) : undefined
+    const running = this.#snapshot?.running
+    return running && this.#deps.clock.read(running)
   }
 
   /** Bypasses `MatchRows`, which would fire a due timer. Unlike a serial read, a local read contends with no write. */
@@ -129,15 +134,21 @@ export class SpectatedMatch {
   }
 
   #showIfNewer(match: Match): void {
-    const { views, serialize } = this.#deps
     const previous = this.#snapshot
-    if (previous && !isNewer(match, previous.match)) return
+    if (previous && !isNewer(match, previous)) return
 
-    const viewJson =
-      previous?.match.stateVersion === match.stateVersion ? previous.viewJson : views.compute(match)
-    const json = serialize(match, viewJson)
-    this.#snapshot = { match, viewJson, json }
-    this.characters = JSON.stringify(match).length + json.length
+    const { version, stateVersion, status } = match
+    const view = previous?.stateVersion === stateVersion ? previous.view : this.#computeView(match)
+    const detailsJson = this.#deps.serialize(match)
+    const running = isRunningWithRules(match) ? { ...withoutState(match), log: undefined } : undefined
+    this.#snapshot = { version, stateVersion, status, detailsJson, view, running }
+    // A character takes up to two bytes.
+    this.bytes = (view?.length ?? 0) + 2 * (detailsJson.length + JSON.stringify(running ?? null).length)
+  }
+
+  #computeView(match: Match): Uint8Array | undefined {
+    const json = this.#deps.views.compute(match)
+    return json === undefined ? undefined : encoder.encode(json)
   }
 
   /** The end of a deserted match might never be stored, and its spectators would then poll forever. */
@@ -150,6 +161,6 @@ export class SpectatedMatch {
 }
 
 /** An expiry that is not stored has no version of its own. */
-function isNewer(match: Match, shown: Match): boolean {
+function isNewer(match: Match, shown: Snapshot): boolean {
   return match.version === shown.version ? match.status !== shown.status : match.version > shown.version
 }

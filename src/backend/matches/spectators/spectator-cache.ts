@@ -1,5 +1,5 @@
 import { OverloadedError } from '../../../base/errors.ts'
-import type { MatchConfigs } from '../match-config.ts'
+import { type MatchConfigs, MAX_VIEW_BYTES } from '../match-config.ts'
 import {
   READ_INTERVAL_MS,
   SpectatedMatch,
@@ -9,7 +9,8 @@ import {
 
 /** This also limits the reads that all of a server's spectators can cause in one second. */
 export const MAX_SPECTATED_MATCHES = 2_000
-const MAX_CHARACTERS = 32_000_000
+/** Room for the largest view of every match, and for the other fields of a match with a few players. */
+const MAX_BYTES = MAX_SPECTATED_MATCHES * (MAX_VIEW_BYTES + 16 * 1024)
 /** A match that has a spectator is read more often than this, so polls of other IDs cannot evict it. */
 const MIN_IDLE_MS = 2.5 * READ_INTERVAL_MS
 const MAX_IDLE_MS = 30_000
@@ -21,14 +22,14 @@ export class SpectatorCache {
   readonly #deps: SpectatedMatchDeps
   /** In the order of their last reads. */
   readonly #matches = new Map<string, SpectatedMatch>()
-  #characters = 0
+  #bytes = 0
 
   constructor(deps: SpectatedMatchDeps, queues: MatchConfigs) {
     this.#deps = deps
     for (const { rules } of queues.values())
       rules?.onReplaced?.(() => {
         this.#matches.clear()
-        this.#characters = 0
+        this.#bytes = 0
       })
   }
 
@@ -50,9 +51,9 @@ export class SpectatorCache {
     this.#matches.delete(matchId)
     this.#matches.set(matchId, match)
 
-    const charactersBefore = match.characters
+    const bytesBefore = match.bytes
     await match.refresh()
-    if (this.#matches.get(matchId) === match) this.#characters += match.characters - charactersBefore
+    if (this.#matches.get(matchId) === match) this.#bytes += match.bytes - bytesBefore
   }
 
   #evict(polled: SpectatedMatch | undefined): void {
@@ -61,11 +62,11 @@ export class SpectatorCache {
     for (const [matchId, match] of this.#matches) {
       if (match === polled || !match.isReadDue || match.readAgeMs < minIdleMs()) return
       this.#matches.delete(matchId)
-      this.#characters -= match.characters
+      this.#bytes -= match.bytes
     }
   }
 
   #isFull(): boolean {
-    return this.#matches.size >= MAX_SPECTATED_MATCHES || this.#characters >= MAX_CHARACTERS
+    return this.#matches.size >= MAX_SPECTATED_MATCHES || this.#bytes >= MAX_BYTES
   }
 }

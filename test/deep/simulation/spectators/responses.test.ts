@@ -82,7 +82,7 @@ describe('what a spectator sees', () => {
     const request = { queue: 'duel', lobby: 'new', skill: 0, pool: '', latenciesMs: { eu: 1 } }
     const context = { requestId: 'test', deadline: runtime.deadline(5_000), log: silentLogger }
     const { matchId = '' } = (await tickets.create({ userId: 'ann', request }, context)).ticket
-    const poll = async () => JSON.parse((await spectators.poll(matchId, () => {})).json)
+    const poll = async () => JSON.parse((await spectators.poll(matchId, () => {})).detailsJson)
 
     await advance(30 * 60_000)
     expect(await poll()).toMatchObject({ version: 1, status: 'lobby' })

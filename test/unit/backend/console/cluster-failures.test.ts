@@ -1,6 +1,7 @@
 import { expect, it, jest } from '@jest/globals'
 import { ClusterFailures } from '#src/backend/console/cluster-failures.ts'
 import { voidMissingMatch } from '#src/backend/matches/life-cycle.ts'
+import { MAX_RULES_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import type { RulesMatch } from '#src/backend/matches/match.ts'
 import { describeThrown } from '#src/backend/matches/rules/calls.ts'
 import { RulesFailedError } from '#src/backend/matches/rules/queue-rules.ts'
@@ -57,6 +58,17 @@ it('[FAIL-4] a flood with varying messages evicts neither another bug nor its ow
     // The three frequent bugs share the rest of the room.
     ...flood.slice(1 - (MAX_FAILURES - rare.length) / 3),
   ])
+})
+
+it('[FAIL-4] keeps fewer failures if their states are large, and still keeps a rare bug', () => {
+  const { own, fail } = createServer()
+  const rare = fail('rare', 'rules.ts:5')
+  const stateJson = 'x'.repeat(MAX_RULES_STATE_BYTES)
+  const flood = Array.from({ length: 100 }, (_, index) => ({ ...voidMissingMatch(`${index}`), stateJson }))
+  for (const match of flood) own.add(match, { type: 'spectate' }, new Error('frequent'))
+
+  expect(own.list(rare)).toHaveLength(1)
+  expect(flood.filter(({ matchId }) => own.list(matchId).length > 0)).toHaveLength(62)
 })
 
 it('[FAIL-4] a helper that fails for many callers hides neither an earlier nor a later bug', () => {

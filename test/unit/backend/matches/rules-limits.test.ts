@@ -5,6 +5,7 @@ import { VIEW_CUTOFF_MS } from '#src/backend/matches/rules/calls.ts'
 import { ViewCache } from '#src/backend/matches/rules/view-cache.ts'
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import { directRules } from '#support/direct-rules.ts'
+import { testQueues } from '#support/memory-matches.ts'
 import { createCluster, player } from '#support/backend/match-cluster.ts'
 
 const ENDLESS_MS = 1e9
@@ -321,13 +322,19 @@ describe('a view', () => {
     expect(cat?.latest()).toHaveProperty('match.state')
   })
 
-  it('[MATCH-228] is cached only for the same state, and within a memory limit', () => {
-    const cache = new ViewCache()
-    const views = new Map(names(100).map((userId) => [userId, 'x'.repeat(16_384)]))
-    const matches = ['a', 'b', 'c'].map(voidMissingMatch)
-    for (const match of matches) cache.set(match, views)
+  it.each([
+    [16, undefined],
+    [64, 128 * 1024],
+  ])(
+    '[MATCH-228] of %i KiB is cached only for the same state, and within a memory limit',
+    (viewKiB, maxStateBytes) => {
+      const cache = new ViewCache(testQueues({ maxStateBytes }))
+      const views = new Map(names(100).map((userId) => [userId, 'x'.repeat(viewKiB * 1024)]))
+      const matches = ['a', 'b', 'c'].map(voidMissingMatch)
+      for (const match of matches) cache.set(match, views)
 
-    expect(matches.map((match) => cache.get(match).size)).toEqual([0, 100, 100])
-    expect(cache.get({ ...voidMissingMatch('c'), stateJson: '1' }).size).toBe(0)
-  })
+      expect(matches.map((match) => cache.get(match).size)).toEqual([0, 100, 100])
+      expect(cache.get({ ...voidMissingMatch('c'), stateJson: '1' }).size).toBe(0)
+    },
+  )
 })
