@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { InexactNumberError, parseBigIntJson, parseJson } from '#src/base/exact-json.ts'
+import { InexactNumberError, isSlowToParse, parseBigIntJson, parseJson } from '#src/base/exact-json.ts'
 import { stringifyJson } from '#src/base/serialized-json.ts'
 import { jsonCodec } from '#src/mesh/crdt/codecs.ts'
 import { collectGarbage } from '#support/collect-garbage.ts'
@@ -29,6 +29,37 @@ describe.each(parsers)('the keys of %s', (_name, read) => {
       { numRuns: 500 },
     )
   })
+})
+
+describe('the slow parser', () => {
+  const text = fc.string({
+    unit: fc.constantFrom('a', ':', ' ', '"', '\\', '\n', '\u0001', '\u2028'),
+    maxLength: 6,
+  })
+
+  it('gets every escaped key', () => {
+    const escapedKey = text.map((key) => JSON.stringify(key)).filter((key) => key.includes('\\'))
+    const whitespace = fc.string({ unit: fc.constantFrom(' ', '\t', '\r', '\n'), maxLength: 2 })
+    fc.assert(
+      fc.property(text, escapedKey, whitespace, (earlier, key, gap) => {
+        expect(isSlowToParse(`[${JSON.stringify(earlier)},{${key}${gap}:0}]`)).toBe(true)
+      }),
+      { numRuns: 1_000 },
+    )
+  })
+
+  it('is not needed for an escape in a value', () => {
+    const card = { text: 'Flying\nIt has "haste".', path: 'a\\b', next: JSON.stringify({ cost: 1 }) }
+    expect(isSlowToParse(JSON.stringify(card))).toBe(false)
+  })
+
+  // At this length, a search in quadratic time would not finish before the test times out.
+  it.each(['\\', '\\a', '\\"', 'a', ' ', '" ', '\\a" '])(
+    'is ruled out in linear time for a long run of %j',
+    (unit) => {
+      for (const start of ['\\a', '\\a"']) expect(isSlowToParse(start + unit.repeat(4_000_000))).toBe(false)
+    },
+  )
 })
 
 it('decodes an escaped key that is an array index', () => {
