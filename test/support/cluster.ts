@@ -47,9 +47,12 @@ export abstract class Cluster<Member extends Address> implements AsyncDisposable
 
   /** Starts main, eu and us on consecutive ports, with the settings of `npm start` but without its supervisor. */
   async addLocalServers(): Promise<Record<'main' | 'eu' | 'us', Member>> {
-    const { servers } = localServers(this.environment(), { port: await freePorts(3) })
+    const environment = this.environment()
+    const { servers } = localServers(environment, { port: await freePorts(3) })
+    // `npm start` always uses the embedded store, but these servers must use the cluster's.
+    const store = environment['STORAGE'] === 'cassandra' && { STORAGE: 'cassandra', DATA_DIR: '' }
     const add = (index: number) =>
-      this.addServer({ ...(servers[index]?.environment as Env), [SUPERVISED]: '' })
+      this.addServer({ ...(servers[index]?.environment as Env), ...store, [SUPERVISED]: '' })
 
     const main = await add(0)
     const [eu, us] = await Promise.all([add(1), add(2)])
