@@ -47,9 +47,9 @@ export function startMatch(
  */
 export function initialStateFields(
   config: MatchConfig,
-  { members, settingsJson }: Match,
+  { members, settingsJson, maxStateBytes }: Match,
 ): string[] | undefined {
-  const lobby = { ...standaloneLobby('sample', config, members, null), settingsJson }
+  const lobby = { ...standaloneLobby('sample', config, members, null), settingsJson, maxStateBytes }
 
   try {
     const { stateJson } = startMatch(config, lobby, seededSecret(1), SAMPLE_START_MS, silentLogger)

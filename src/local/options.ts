@@ -47,6 +47,8 @@ export interface LocalQueue {
   readonly min_players?: number
   /** Defaults to 1,440. Only the time in which the page is visible counts. */
   readonly max_minutes?: number
+  /** Defaults to 128, the most that a server allows. */
+  readonly max_state_kib?: number
   /** Applies the time limits of an asynchronous match. */
   readonly async?: boolean
 }

@@ -1,6 +1,7 @@
-import type { MatchConfig } from '../backend/matches/match-config.ts'
+import { type MatchConfig, MAX_RULES_STATE_BYTES } from '../backend/matches/match-config.ts'
 import type { Member } from '../backend/matches/match.ts'
 import type { Rules } from '../backend/matches/rules/rules.ts'
+import { isValidMaxStateKib, MAX_STATE_KIB_RANGE } from '../backend/matches/rules/state-limit.ts'
 import { PERMISSIVE_QUEUE, toMember } from '../backend/matchmaking/standalone-match.ts'
 import { check } from '../client/arguments.ts'
 import type { LocalOptions } from './options.ts'
@@ -28,8 +29,10 @@ export function toSetup(
     team_size: teamSize = PERMISSIVE_QUEUE.teamSize,
     min_players: minPlayers = members.length,
     max_minutes: maxMinutes = PERMISSIVE_QUEUE.maxDurationMs / 60_000,
+    max_state_kib: maxStateKib = MAX_RULES_STATE_BYTES / 1024,
   } = queue
   check(Number.isFinite(maxMinutes) && maxMinutes > 0, 'max_minutes', 'be a positive number')
+  check(isValidMaxStateKib(maxStateKib), 'max_state_kib', `be ${MAX_STATE_KIB_RANGE}`)
 
   for (const { userId, team } of members) {
     const isUnique = members.filter((other) => other.userId === userId).length === 1
@@ -46,6 +49,7 @@ export function toSetup(
     teamSize,
     minPlayers,
     maxDurationMs: Math.round(maxMinutes * 60_000),
+    maxStateBytes: maxStateKib * 1024,
     isAsync: queue.async || undefined,
     rules: pageRules(rules),
   }

@@ -10,7 +10,7 @@ import { parseWithEscapedKeys } from '../base/exact-json.ts'
 import { type LogFields, silentLogger } from '../base/logger-port.ts'
 import { printable } from '../base/printable.ts'
 import { loadTestRules } from './load-rules.ts'
-import { throwFailure } from './test-match.ts'
+import { throwFailure, toMaxStateBytes } from './test-match.ts'
 import { TestRunner } from './test-runner.ts'
 
 /** The input of one call of the rules, as `gamemesh matches debug` writes it. */
@@ -25,6 +25,8 @@ export interface RecordedCall extends Partial<Omit<RulesContext, 'random'>> {
   readonly left?: readonly string[]
   /** What `random()` returns, in order. Further numbers come from a fixed seed. */
   readonly random?: readonly number[]
+  /** The match's `max_state_kib`. Defaults to 16. */
+  readonly maxStateKib?: number
 }
 
 /**
@@ -57,6 +59,7 @@ function runCall(runner: RulesRunner, call: RecordedCall): string {
     previousSummaryJson: JSON.stringify(call.previousSummary ?? null),
     nowMs,
     seed: { secret: 'replay', eventNumber: 0, stream: '', draws: random },
+    maxStateBytes: toMaxStateBytes(call.maxStateKib),
   }
   const run: RulesRunner['run'] = (id, input, limitMs) => runner.run(id, { ...input, ...recorded }, limitMs)
   const rules = new QueueRules({ run }, { monotonicNowMs: () => 0 })

@@ -62,6 +62,7 @@ export class Observer {
   readonly #previous: PlayedEvent['previous']
   readonly #memberIds: readonly string[]
   readonly #nowMs: number
+  readonly #maxStateBytes: number | undefined
   readonly #viewsByState = new Map<string, Views | undefined>()
 
   constructor(rules: ObservedRules, { call, returned, previous }: PlayedEvent, userId: string) {
@@ -71,6 +72,7 @@ export class Observer {
     this.#previous = event.type === 'timer' ? { ...previous, timerAtMs: null } : previous
     this.#memberIds = memberIds(call)
     this.#nowMs = call.nowMs
+    this.#maxStateBytes = call.maxStateBytes
 
     // The rules cannot say what was secret from a player who was not in the match yet.
     const isNewcomer = event.type === 'start' || (event.type === 'join' && event.userId === userId)
@@ -147,7 +149,7 @@ export class Observer {
   }
 
   #view(stateJson: string, userId: string | undefined): unknown {
-    const result = this.#run({ stateJson, userId, nowMs: this.#nowMs })
+    const result = this.#run({ stateJson, userId, nowMs: this.#nowMs, maxStateBytes: this.#maxStateBytes })
     return 'json' in result ? parseWithEscapedKeys(result.json) : undefined
   }
 

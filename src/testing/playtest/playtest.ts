@@ -129,6 +129,7 @@ function drawMatchOptions(
     ...(isAsync && { async: true }),
     ...(backfill && { backfill }),
     ...(queue.allowsRejoin && { rejoin: true }),
+    ...(queue.maxStateBytes && { maxStateKib: queue.maxStateBytes / 1024 }),
     ...(length < seats && { seats }),
   }
 }

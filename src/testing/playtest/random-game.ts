@@ -34,7 +34,15 @@ const SHRINKING_LEAK_SAMPLES = 50
 
 export type PlaytestQueue = Pick<
   MatchConfig,
-  'teams' | 'teamSize' | 'minPlayers' | 'backfill' | 'awayMs' | 'maxDurationMs' | 'isAsync' | 'allowsRejoin'
+  | 'teams'
+  | 'teamSize'
+  | 'minPlayers'
+  | 'backfill'
+  | 'awayMs'
+  | 'maxDurationMs'
+  | 'isAsync'
+  | 'allowsRejoin'
+  | 'maxStateBytes'
 > & { readonly name?: string }
 
 export interface GameSettings {

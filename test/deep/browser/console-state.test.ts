@@ -9,6 +9,7 @@ import { openBrowser } from '#support/browser/browser.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
 import { FILLER_COUNT, startLoggedMatch } from '#support/logged-match.ts'
+import { LARGE_QUEUE } from '#support/queues.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
 const RULES = `
@@ -18,6 +19,10 @@ const RULES = `
       chat: move?.chat, nested: nest(move?.depth) },
   })
   export const view = ({ hands, chat }, userId) => ({ hand: hands[userId], chat })`
+/** Each card takes up to 32 bytes. */
+const LARGE_RULES = `
+  export const reduce = () => ({ state: Array.from({ length: 4_000 }, (_, id) => ({ id, name: 'Fire Drake' })) })
+  export const view = (cards) => cards.slice(0, 2_000)`
 
 const cluster = new InProcessCluster({}, { expectsErrors: true })
 let browser: Browser
@@ -62,6 +67,26 @@ it('[CON-646, CON-647, CON-648] shows the connected players, and shows an operat
   await page.locator('.stats div', { hasText: /^Connected players2\s*$/ }).waitFor()
   await Promise.all([ann.exit(), bob.exit()])
   await page.locator('.stats div', { hasText: /^Connected players0\s*$/ }).waitFor()
+})
+
+it('[RULES-1923] shows a state of 128 KiB and a view of 64 KiB in full, each in a box that scrolls', async () => {
+  await using own = new InProcessCluster()
+  const rules = join(own.folder, 'rules.mjs')
+  writeFileSync(rules, LARGE_RULES)
+  const { url } = await own.addServer({ MATCH_QUEUES: { large: { ...LARGE_QUEUE, teams: 1, rules } } })
+  await using ann = await (await connect(url)).start('ann')
+  const match = await ann.play('large')
+
+  await using page = await browser.newPage({ locale: 'en-US', viewport: { width: 1_280, height: 900 } })
+  await page.addInitScript(
+    `sessionStorage.setItem('gamemesh operator token', '${await own.operatorToken()}')`,
+  )
+  await page.goto(`${url}/#matches/${match.id}`)
+  await page.getByRole('combobox', { name: 'Player’s view' }).selectOption('ann')
+  await page.getByRole('group', { name: 'State' }).getByText('"id": 3999').waitFor()
+  await page.getByRole('group', { name: 'Player’s view' }).getByText('"id": 1999').waitFor()
+
+  expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(2_000)
 })
 
 it('[CON-850] shows the turn and the summary, and shows an operator the log in pages', async () => {

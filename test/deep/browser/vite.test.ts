@@ -111,6 +111,27 @@ it("[DEV-980, DEV-981, DEV-982] loads the rules' helpers in the server, prints i
   expect(project.vite.log()).toMatch(/ 'x{200000}end'\n/)
 })
 
+it('[RULES-1923] prints the setting that an oversized state needs, and continues the match once it is saved', async () => {
+  const solo = { teams: 1, team_size: 1, latency_ms: [60_000, 60_000], rules: './rules.ts' }
+  await using project = await startProject({
+    'queues.json': JSON.stringify({ solo }),
+    'rules.ts': `export const reduce = (_state, { move = 0 }) => ({ state: 'x'.repeat(move) })
+      export const view = (state) => state.length`,
+  })
+  const client = await connect(project.url, { token: TOKENS[0] ?? '' })
+  await using session = await client.start('seat-0')
+  const match = await session.play('solo')
+
+  await expect(match.move(100_000)).rejects.toMatchObject({ code: 'rules_failed' })
+  await project.printed("raise the queue's max_state_kib")
+
+  const pid = project.serverPid()
+  project.save('queues.json', JSON.stringify({ solo: { ...solo, max_state_kib: 128 } }))
+  await untilExited(pid)
+  await match.move(100_000)
+  expect(match.state).toBe(100_000)
+})
+
 it('[TASK-26] shows why a task failed, and runs it again after each save', async () => {
   const server = (answer: string) =>
     FILES['server.ts'].replace('{ routes })', `{ onTask: ({ task }) => ${answer} })`)

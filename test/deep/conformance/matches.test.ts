@@ -8,8 +8,9 @@ import type { Match } from '#src/client/index.ts'
 import type { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
 import { isMoveResponse } from '#support/e2e/websocket-frames.ts'
 import { eventually } from '#support/eventually.ts'
-import { SECRET_RULES } from '#support/queues.ts'
+import { LARGE_QUEUE, SECRET_RULES } from '#support/queues.ts'
 import type { View } from '#support/secret-rules.ts'
+import { stringOfBytes } from '#support/sized-rules.ts'
 import { startStudioServer } from '#support/studio-server.ts'
 import { Cluster, DUEL, NO_PROCESSES } from '#support/conformance/cluster.ts'
 import type { Driver, Fields, LogEntry } from './driver.ts'
@@ -37,6 +38,7 @@ beforeAll(async () => {
     'secret-duel': { ...DUEL, rules: SECRET_RULES },
     'presence-duel': { ...DUEL, away_seconds: 1 },
     doubles: { ...DUEL, team_size: 2 },
+    large: LARGE_QUEUE,
     party,
     presence: { ...party, away_seconds: 1 },
     secrets: { ...party, rules: SECRET_RULES },
@@ -218,6 +220,16 @@ scenario(
     expect(player.history).toEqual(['live'])
   },
 )
+
+scenario('[RULES-1921] Large view: 64 KiB arrive whole, after a move by either player', async (context) => {
+  const { player, opponent } = await startMatch(context, 'large')
+  const viewBytes = 64 * 1024
+
+  await opponent.move({ viewBytes: viewBytes - 1 })
+  await waitForState(player, stringOfBytes(viewBytes - 1))
+
+  expect(await player.call('move', { move: { viewBytes } })).toBe(stringOfBytes(viewBytes))
+})
 
 scenario('[CLIENT-667] Move: takes the state from a response that has the match', async (context) => {
   const { network, player, opponent } = await startMatch(context, 'secret-duel')

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals
 import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/matches/rules/rules.ts'
 import { LocalGame, type LocalOptions } from '#src/local/index.ts'
 import { enableMockTimers } from '#support/mock-timers.ts'
+import * as sizedRules from '#support/sized-rules.ts'
 
 const SAVE_KEY = 'gamemesh-save:test'
 
@@ -255,5 +256,31 @@ describe('a saved game', () => {
 
     await expect(open().ann.move({ summary: 'second' })).rejects.toEqual(withCode('save_conflict'))
     expect(open().ann.summary).toBe('first')
+  })
+})
+
+describe("a local game's max_state_kib", () => {
+  const LARGE = { stateBytes: 128 * 1024, viewBytes: 64 * 1024 }
+
+  it('[RULES-1923] is the maximum unless the queue has another one', async () => {
+    await open({}, sizedRules).ann.move(LARGE)
+
+    const { ann } = open({ queue: { max_state_kib: 20 }, resume: false }, sizedRules)
+    await ann.move({ stateBytes: 20 * 1024 })
+    await expect(ann.move({ stateBytes: 20 * 1024 + 1 })).rejects.toEqual(withCode('rules_failed'))
+    expect(() => open({ queue: { max_state_kib: 129 } })).toThrow('an integer from 16 to 128')
+  })
+
+  it('[UPG-1922] can be lowered without breaking a save', async () => {
+    await open({ queue: { max_state_kib: 128 } }, sizedRules).ann.move(LARGE)
+
+    const { ann } = open({ queue: { max_state_kib: 16 } }, sizedRules)
+    expect(ann.state).toBe(sizedRules.stringOfBytes(LARGE.viewBytes))
+    await ann.move(LARGE)
+  })
+
+  it('[UPG-1922] can be lowered below the initial state without breaking a save', async () => {
+    open({ queue: { max_state_kib: 128 }, settings: LARGE }, sizedRules)
+    await open({ queue: { max_state_kib: 16 } }, sizedRules).ann.move(LARGE)
   })
 })

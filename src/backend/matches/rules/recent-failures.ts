@@ -114,7 +114,12 @@ function groupByBug(failures: readonly RecentFailure[]): RecentFailure[][] {
 
 /** Returns the argument of `replayCall`. It has this event's random numbers, because the secret would reveal all later ones. */
 export function serializeCall({ match, step, drawCount }: RecentFailure): string {
-  const common = { event: step, state: parseWithEscapedKeys(match.stateJson), nowMs: viewTimeMs(match) }
+  const common = {
+    event: step,
+    state: parseWithEscapedKeys(match.stateJson),
+    nowMs: viewTimeMs(match),
+    maxStateKib: match.maxStateBytes && match.maxStateBytes / 1024,
+  }
   if (step.type === 'view' || step.type === 'spectate' || !isRunningWithRules(match))
     return JSON.stringify(common)
 

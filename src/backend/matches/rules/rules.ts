@@ -134,7 +134,7 @@ export type RulesOutcome<
       readonly reject?: readonly string[] | undefined
     }
   | {
-      /** Up to 16 KiB of JSON. */
+      /** Up to 16 KiB of JSON, or the queue's `max_state_kib`. */
       readonly state: State
       /** When the next `timer` event is due, in match time. Omit it to keep a pending timer, or return `null` to cancel the timer. */
       readonly timerAtMs?: number | null | undefined

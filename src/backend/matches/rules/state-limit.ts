@@ -6,6 +6,13 @@ import { MAX_RULES_STATE_BYTES, MAX_STATE_BYTES, MAX_VIEW_BYTES, type MatchConfi
 import type { Match } from '../match.ts'
 import { toJson, TooLargeError } from './to-json.ts'
 
+export const MAX_STATE_KIB_RANGE = `an integer from ${MAX_STATE_BYTES / 1024} to ${MAX_RULES_STATE_BYTES / 1024}`
+
+/** Checks the setting in local play and in tests, which have no queue file. */
+export function isValidMaxStateKib(kib: number): boolean {
+  return Number.isInteger(kib) && kib * 1024 >= MAX_STATE_BYTES && kib * 1024 <= MAX_RULES_STATE_BYTES
+}
+
 /** Apply this before every call of the rules. */
 export function raiseStateLimit<M extends Match>(match: M, queue: MatchConfig | undefined): M {
   const { maxStateBytes = MAX_STATE_BYTES } = queue ?? {}

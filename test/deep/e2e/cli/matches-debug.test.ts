@@ -7,7 +7,7 @@ import { type RecordedCall, replayCall, startMatch } from '#src/testing/index.ts
 import { callApi } from '#support/call-api.ts'
 import { type Address, InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
-import { writeQueueFile } from '#support/queues.ts'
+import { LARGE_QUEUE, SIZED_RULES, writeQueueFile } from '#support/queues.ts'
 
 /** The ticket's data chooses the bug. A message has the call's input, so a replay with other input has another message. */
 const RULES = `const fail = (...input) => { throw new Error(JSON.stringify([Date.now(), Math.random(), ...input])) }
@@ -39,6 +39,7 @@ beforeAll(async () => {
   writeFileSync(fixed, FIXED)
   const MATCH_QUEUES = writeQueueFile(cluster.folder, {
     solo: { teams: 1, team_size: 1, rules: './rules.mjs' },
+    large: { ...LARGE_QUEUE, teams: 1 },
   })
   const hooks = { onTask: () => 7 }
   main = await cluster.addServer({ MATCH_QUEUES }, hooks)
@@ -100,6 +101,24 @@ it('[FAIL-3] the test for each kind of call fails as the server did, and passes 
     expect(failure.source).toBe(line && 'rules.mjs:1')
   }
   for (const call of calls) expect(await replayCall(fixed, call)).toHaveProperty('state')
+})
+
+it('[FAIL-3, RULES-1923] shows a state of 128 KiB, and writes a test that has its limit', async () => {
+  const [stateBytes, viewBytes] = [128 * 1024, 64 * 1024]
+  const ticket = await callApi(eu, 'PUT /game/players/hoarder/ticket', { queue: 'large', lobby: 'new' })
+  const id: string = ticket.body.match.match_id
+  const post = (action: string, body = {}) =>
+    callApi(eu, `POST /game/matches/${id}/${action}`, { user_id: 'hoarder', ...body })
+  await post('start')
+  await post('moves', { move: { stateBytes, viewBytes }, state_version: 1 })
+  await post('moves', { move: { stateBytes: stateBytes + 1 }, state_version: 2 })
+
+  expect((await run('show', id, '--json')).stdout.length).toBeGreaterThan(stateBytes)
+  const { call } = await debug(id)
+  expect(JSON.stringify(call.state)).toHaveLength(stateBytes)
+  await expect(replayCall(SIZED_RULES, call)).rejects.toThrow('but the limit is 131072 bytes')
+  const { state } = await replayCall(SIZED_RULES, { ...call, event: { type: 'view', userId: 'hoarder' } })
+  expect(JSON.stringify(state)).toHaveLength(viewBytes)
 })
 
 it('[FAIL-3] writes a test for each bug after the match has moved on and ended, and overwrites no file', async () => {

@@ -5,6 +5,7 @@ import { inspect } from 'node:util'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import { loadConfig, tryLoadConfig } from '#src/backend/config/server-config.ts'
 import { queueDigest } from '#src/backend/matchmaking/queue-digests.ts'
+import { SIZED_RULES } from '#support/queues.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'gamemesh-queues-'))
 const MATCH_QUEUES = join(directory, 'queues.json')
@@ -169,8 +170,7 @@ describe('the MATCH_QUEUES file', () => {
       'MATCH_QUEUES: queue "cards": max_state_kib needs rules',
     ])
 
-    const rules = join(import.meta.dirname, '../../../support/sized-rules.ts')
-    const { queues } = loadConfig(environmentWith({ cards: { ...cards, rules } })).getSecrets()
+    const { queues } = loadConfig(environmentWith({ cards: { ...cards, rules: SIZED_RULES } })).getSecrets()
     expect(queues?.get('cards')?.maxStateBytes).toBe(128 * 1024)
   })
 

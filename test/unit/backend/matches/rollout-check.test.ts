@@ -72,6 +72,27 @@ describe('new rules', () => {
     expect([problems, isComplete]).toEqual([[], true])
   })
 
+  it.each<[string, number | undefined, number | undefined, string[]]>([
+    ['was lowered', 65_536, undefined, []],
+    ['was raised', undefined, 65_536, []],
+    ['is too low', undefined, undefined, ['view', 'spectate', 'timer', 'leave']],
+  ])(
+    '[UPG-1922] get the limit that a server would use if max_state_kib %s',
+    async (_, before, after, steps) => {
+      const row = await storeMatch({ rules, maxStateBytes: before })
+      const large = 'x'.repeat(40_000)
+      const grown = directRules({
+        reduce: () => ({ state: large }),
+        view: () => large,
+        spectate: () => large,
+      })
+
+      const { problems } = await check([row], { rules: grown, maxStateBytes: after })
+      const message = expect.stringContaining('max_state_kib')
+      expect(problems).toMatchObject(steps.map((step) => ({ cause: { step, message } })))
+    },
+  )
+
   it('[TASK-27] are checked on a match with a pending task, but get no answer', async () => {
     const requesting = (task: string) => ({
       rules: directRules({
