@@ -49,6 +49,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['restart', './restart/main.ts'],
   ['overload', './overload/main.ts'],
   ['cassandra', './cassandra/main.ts'],
+  ['state-size', './state-size/main.ts'],
   ['soak', './soak/main.ts'],
   ['active-list', './active-list.ts'],
   ['ranking', './ranking/main.ts'],

@@ -10,13 +10,14 @@ const MAX_WARM_UP_ROUNDS = 20
 /** The node is warm once Java's compiler uses less than this share of a core. */
 const WARM_COMPILER_SHARE = 0.05
 const MIB = 2 ** 20
+const BLOCK_BYTES = 512
 
 export type MeasuredNode = Awaited<ReturnType<typeof startNode>>
 
 /** Starts Cassandra without Docker, so that its threads and its files can be measured. */
-export async function startNode(folder: string) {
+export async function startNode(folder: string, { nodetool = false } = {}) {
   await using stack = new AsyncDisposableStack()
-  const cluster = await startWithJava({ folder, dedicated: true })
+  const cluster = await startWithJava({ folder, dedicated: true, nodetool })
   stack.defer(() => cluster.stop())
   const [host = ''] = cluster.hosts
   const pid = Number(cluster.nodes[0]?.pid)
@@ -46,6 +47,19 @@ export async function startNode(folder: string) {
     return files.reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0) / MIB
   }
 
+  /** Leaves one copy of each row on disk, including those in `system.paxos`. It needs `nodetool`. */
+  async function compact(keyspace: string): Promise<void> {
+    await cluster.shell?.(
+      `nodetool flush; nodetool compact ${keyspace} matches; nodetool compact system paxos`,
+    )
+  }
+
+  /** Returns the bytes that have been written to each of the commit log's current segments, which are sparse files. */
+  function commitLogSegments(): [file: string, bytes: number][] {
+    const files = globSync(`${folder}/*/node1/data/commitlog/*.log`)
+    return files.map((file) => [file, (statSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * BLOCK_BYTES])
+  }
+
   /** Returns the 99th percentile of each table's recent reads. */
   async function tombstonesPerRead(keyspace: string): Promise<Record<string, number>> {
     const { rows } = await client.execute('SELECT * FROM system_views.tombstones_per_read')
@@ -59,6 +73,8 @@ export async function startNode(folder: string) {
     compilerMicros,
     warmUp,
     sizeMib,
+    compact,
+    commitLogSegments,
     tombstonesPerRead,
   })
 }

@@ -10,13 +10,11 @@ import { CLI_ENTRY } from '../options.ts'
 import { isSuccess, numberAfter, RawHttpClient, RawWebSocket, type Wire } from '../wire.ts'
 import { playerToken, readTurn, type System } from './system.ts'
 
-const QUEUES = {
-  cards: {
-    teams: 2,
-    team_size: 1,
-    latency_ms: [10_000, 10_000],
-    rules: join(import.meta.dirname, '../rules.ts'),
-  },
+const QUEUE = {
+  teams: 2,
+  team_size: 1,
+  latency_ms: [10_000, 10_000],
+  rules: join(import.meta.dirname, '../rules.ts'),
 }
 const MOVE_ATTEMPTS = 20
 const RETRY_MS = 500
@@ -27,13 +25,15 @@ interface GameOptions {
   readonly storeEnv?: Env
   /** If true, each move logs an entry. */
   readonly hasLog?: boolean
+  /** Overrides settings of the queue, such as its rules. */
+  readonly queue?: object
 }
 
 /** Uses the embedded store by default, so that the process's CPU time includes saving each move. */
 export function gamemesh(
   name: string,
   checkout: string,
-  { storeEnv, hasLog = false }: GameOptions = {},
+  { storeEnv, hasLog = false, queue }: GameOptions = {},
 ): System {
   const transport = acceptsSocketMoves(checkout) ? 'socket' : 'http'
   return {
@@ -42,7 +42,7 @@ export function gamemesh(
     env: (folder) => ({
       STORAGE: 'embedded',
       DATA_DIR: join(folder, 'data'),
-      MATCH_QUEUES: writeQueueFile(folder, QUEUES),
+      MATCH_QUEUES: writeQueueFile(folder, { cards: { ...QUEUE, ...queue } }),
       SESSION_TTL_SECONDS: '300',
       MAX_WEBSOCKETS: '1000000',
       ...storeEnv,
