@@ -244,3 +244,11 @@ export function rejectedMessage(write: number | undefined, detail: string): stri
 export const PONG_MESSAGE = '{"type":"pong"}'
 export const BUSY_MESSAGE = '{"type":"busy"}'
 export const QUEUED_MESSAGE = '{"type":"queued"}'
+
+/**
+ * At 400 kbit/s, a view of 64 KiB takes 1.4 s to arrive, and a pong waits behind it. A browser reveals nothing about a
+ * message until it is complete, so the client would conclude that the server has frozen, and download the view again
+ * on a new socket. The server therefore sends this notice before each message of more than `LARGE_MESSAGE_BYTES`.
+ */
+export const LARGE_MESSAGE_NOTICE = '{"type":"large_message"}'
+export const LARGE_MESSAGE_BYTES = 16 * 1024

@@ -1,16 +1,21 @@
-// Counts what a client sends while it waits for a slow or busy server.
+// Counts what a client sends while it waits for a slow or busy server, or for a slow network.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect } from '@jest/globals'
+import { MAX_VIEW_BYTES } from '#src/backend/matches/match-config.ts'
 import { ATTEMPT_TIMEOUT_MS } from '#src/client/http.ts'
 import { Cluster, DUEL, NO_PROCESSES } from '#support/conformance/cluster.ts'
 import type { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
 import { isMoveResponse, type Message } from '#support/e2e/websocket-frames.ts'
-import { SECRET_RULES } from '#support/queues.ts'
+import { SECRET_RULES, SIZED_RULES } from '#support/queues.ts'
 import type { View } from '#support/secret-rules.ts'
+import { stringOfBytes } from '#support/sized-rules.ts'
 import { type Context, expectEarlyRetry, scenario, TIMER_SLACK_MS } from './scenario.ts'
 
-const QUEUES = { duel: { ...DUEL, rules: SECRET_RULES } }
+const QUEUES = {
+  duel: { ...DUEL, rules: SECRET_RULES },
+  solo: { ...DUEL, teams: 1, rules: SIZED_RULES, max_state_kib: 64 },
+}
 const BUSY_MS = 4_000
 const MAX_ATTEMPTS = 3
 
@@ -121,6 +126,40 @@ scenario(
     return `${((socket.atMs - lastBusyAtMs) / 1_000).toFixed(1)} s`
   }),
 )
+
+scenario(
+  '[CLIENT-1941] Slow network: views of 64 KiB arrive at 400 kbit/s without a new socket',
+  despitePauses(async ({ cleanup, join }) => {
+    const network = await cluster.openNetwork(cleanup)
+    const player = await join(network.url)
+    const ticket = { queue: 'solo', pool: randomUUID() }
+    const move = { viewBytes: MAX_VIEW_BYTES }
+    await player.call('play', ticket)
+    await player.call('move', { move })
+
+    const sinceMs = performance.now()
+    network.delay(75)
+    network.downlinkKbps = 400
+    // `play` reads the ticket over HTTP, so two views share the link for almost 3 s. The score's response waits too.
+    const [view] = await Promise.all([
+      player.call('move', { move }),
+      player.call('play', ticket),
+      player.save(1),
+    ])
+
+    expect(view).toBe(stringOfBytes(MAX_VIEW_BYTES))
+    expect([network.sockets(sinceMs), player.history]).toEqual([[], ['live']])
+    return `${((performance.now() - sinceMs) / 1_000).toFixed(1)} s`
+  }),
+)
+
+scenario('[CLIENT-1941] Slow network: a socket that fails during a download is replaced', async (context) => {
+  const { network, player } = await startMatch(context)
+  network.silence()
+  network.sendMessage({ type: 'large_message' })
+
+  await player.waitFor('a reconnect', () => player.history.slice(-2).join() === 'reconnecting,live')
+})
 
 scenario(
   '[CLIENT-1722] Failed move: is retried on the socket of the only server, and applied once',

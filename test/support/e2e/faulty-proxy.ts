@@ -19,6 +19,9 @@ const MATCH_MESSAGE_TYPE = /(?<=\{"type":")(?:ticket|match|state)(?=")/g
 /** This keeps a short pause of the machine from looking like silence. */
 const REPEAT_INTERVAL_MS = 250
 const UPDATE_ID = /"update_id":"([^"]+)"/
+const PACKET_BYTES = 1_448
+/** Ethernet, IP and TCP. */
+const PACKET_HEADER_BYTES = 66
 
 /** An HTTP request or a WebSocket handshake. */
 export interface ProxiedRequest {
@@ -77,6 +80,8 @@ export class FaultyProxy {
   #cutsNextFrame = false
   #edit: MessageEdit | undefined
   #responseEdit: ResponseEdit | undefined
+  /** When the last packet to a client will have been sent. */
+  #downlinkIdleAtMs = 0
   /** How many connections were made. */
   count = 0
   /** How many `ping` messages the servers have responded to. */
@@ -89,6 +94,8 @@ export class FaultyProxy {
   isBadGateway = false
   /** A new connection carries no data for this many round trips of the delay. TCP and TLS together take two. */
   handshakeRoundTrips = 0
+  /** The bandwidth from the servers to the clients, in kbit/s. All connections share it. */
+  downlinkKbps: number | undefined
 
   private constructor(port: number, target: number) {
     this.#port = port
@@ -222,8 +229,8 @@ export class FaultyProxy {
       if (loss && request.path.endsWith(loss.pathEnd) && data.toString('latin1').startsWith(loss.method))
         this.#lose(client, server, loss)
     })
-    this.#forward(client, server, index, (data) => data)
-    this.#forward(server, client, index, (data) => {
+    this.#forward(client, server, index, (data) => void server.write(data))
+    const change = (data: Buffer) => {
       const isFeed = this.#feeds.has(server)
       if (!isFeed && lastRequest && this.#responseEdit)
         return this.#rewritePorts(editResponse(data, lastRequest.path, this.#responseEdit))
@@ -231,7 +238,24 @@ export class FaultyProxy {
       const edit = isFeed && this.#edit
       const edited = this.#rewritePorts(edit ? editMessages(data, edit) : data)
       return this.#queue && lastRequest ? this.#queue.filter(client, lastRequest.path, edited) : edited
-    })
+    }
+    this.#forward(server, client, index, (data) => this.#download(client, change(data)))
+  }
+
+  /** Writes one packet at a time, so that the connections take turns. */
+  async #download(client: Socket, data: Buffer): Promise<void> {
+    const kbps = this.downlinkKbps
+    if (kbps === undefined) return void client.write(data)
+
+    let readyAtMs = performance.now()
+    for (let start = 0; start < data.length && client.writable; start += PACKET_BYTES) {
+      const packet = data.subarray(start, start + PACKET_BYTES)
+      const durationMs = (8 * (packet.length + PACKET_HEADER_BYTES)) / kbps
+      // Late timers must not add up to a lower bandwidth.
+      readyAtMs = this.#downlinkIdleAtMs = Math.max(this.#downlinkIdleAtMs, readyAtMs) + durationMs
+      await sleep(Math.max(0, readyAtMs - performance.now()))
+      client.write(packet)
+    }
   }
 
   #reject(client: Socket, index: number): void {
@@ -278,7 +302,7 @@ export class FaultyProxy {
     server.removeAllListeners('data').once('data', () => void Promise.try(meanwhile).then(cut, cut))
   }
 
-  #forward(from: Socket, to: Socket, index: number, change: (data: Buffer) => Buffer): void {
+  #forward(from: Socket, to: Socket, index: number, write: (data: Buffer) => void | Promise<void>): void {
     this.#sockets.add(from)
     const handshakeMs = this.handshakeRoundTrips * 2 * (this.#delaysMs[index] ?? 0)
     let before = handshakeMs > 0 ? sleep(handshakeMs, undefined, { ref: false }) : Promise.resolve()
@@ -295,7 +319,7 @@ export class FaultyProxy {
       before = before.then(async () => {
         await delay
         if (cuts) to.end(data.subarray(0, data.length / 2))
-        else to.write(change(data))
+        else await write(data)
       })
     })
     // A `close` event follows every error.

@@ -106,6 +106,35 @@ it('[CLIENT-1721] a client stays while `busy` arrives every 4 s, and leaves with
   expect(hosts()).toEqual(['us', 'eu'])
 })
 
+it('[CLIENT-1941] during a download, a client needs no pong and no response to its score', async () => {
+  receiveTicket({ match: MATCH })
+  await pass(1_500)
+  expect(home.sent).toMatchObject([{ text: '{"type":"ping"}' }])
+  home.receive({ type: 'large_message' })
+  session.setScore(1)
+
+  await pass(5_000)
+
+  expect(home.sent.map(({ text }) => JSON.parse(text).type)).toEqual(['ping', 'score'])
+  expect(hosts()).toEqual(['us'])
+})
+
+it.each([
+  ['arrives', 2_600, () => receiveTicket({ match: MATCH })],
+  ['is lost', 7_600, () => {}],
+])(
+  '[CLIENT-1941] if a large message %s, a client leaves a frozen server within %i ms',
+  async (_title, ms, act) => {
+    receiveTicket({ match: MATCH })
+    home.receive({ type: 'large_message' })
+    act()
+    await pass(ms - 100)
+    expect(hosts()).toEqual(['us'])
+    await pass(100)
+    expect(hosts()).toEqual(['us', 'eu'])
+  },
+)
+
 it('[CLIENT-2] an unresponsive server is reported to the other servers, nearest first', async () => {
   await pass(6_100)
   expect(FakeSocket.newest.url).toBe(

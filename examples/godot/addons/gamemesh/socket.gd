@@ -18,6 +18,9 @@ const MAX_QUEUED_SECONDS := 60.0
 ## The match clock resumes soon after a restart, so a player in a match must return quickly.
 const URGENT_BACKOFF_SECONDS := 1.2
 const IDLE_SECONDS := 1.5
+## On a slow network, a large message takes seconds to arrive, and a pong would wait behind it. The
+## server announces such a message, and pings then pause until it arrives or for this long.
+const DOWNLOAD_SECONDS := 5.0
 ## Pings would only add to a busy server's load, so they pause for this long after "busy".
 const BUSY_SECONDS := 4.0
 const PING_SECONDS := 2.0
@@ -116,7 +119,8 @@ func _handle_message(message: Dictionary) -> void:
 		_failures = 0
 	if message.get("type") == "busy":
 		_api.busy_until = Api.now() + BUSY_SECONDS
-	_enter(State.ONLINE, maxf(IDLE_SECONDS, _api.busy_until - Api.now()))
+	var ping_after := DOWNLOAD_SECONDS if message.get("type") == "large_message" else IDLE_SECONDS
+	_enter(State.ONLINE, maxf(ping_after, _api.busy_until - Api.now()))
 	received.emit(message)
 
 

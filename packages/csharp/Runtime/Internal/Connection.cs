@@ -375,7 +375,10 @@ namespace Gamemesh.Internal
         {
             _ticker.Set(TickMs, Tick);
             ReleaseRequests();
-            if (_link == null)
+
+            // A response would wait behind a download, so send no ping meanwhile, and do not count
+            // a score as late.
+            if (_link == null || _link.DownloadTicks-- > 0)
             {
                 return;
             }

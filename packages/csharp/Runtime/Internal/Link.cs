@@ -26,6 +26,13 @@ namespace Gamemesh.Internal
         private const int UnacknowledgedPingAfterTicks = 2;
 
         /// <summary>
+        /// On a slow network, a large message takes seconds to arrive, and looks like silence until
+        /// it is complete. The server announces it, and the client then skips its ticks until the
+        /// message arrives, but no more than these.
+        /// </summary>
+        private const int MaxDownloadTicks = 10;
+
+        /// <summary>
         /// A second, short timer lets a process that was suspended read the pong before it gives
         /// up.
         /// </summary>
@@ -105,6 +112,9 @@ namespace Gamemesh.Internal
         /// for the store.
         /// </summary>
         public bool IsQueued => IsServerUp && Inbox.Count == 0;
+
+        /// <summary>How many more ticks to skip while a large message is arriving.</summary>
+        public int DownloadTicks { get; set; }
 
         private string Nearest =>
             string.Join(",", _servers.Measured.Select(server => server.Region));
@@ -232,6 +242,7 @@ namespace Gamemesh.Internal
                 }
                 else if (message != null)
                 {
+                    DownloadTicks = message is LargeMessageNotice ? MaxDownloadTicks : 0;
                     _owner?.HandleMessage(this, message);
                 }
 

@@ -90,6 +90,9 @@ async function playRound(
 const discsIn = (godot: GodotProcess, column: number) =>
   godot.scene.board?.[column - 1]?.filter((seat) => seat !== null).length ?? 0
 
+const countDiscs = (godot: GodotProcess) =>
+  godot.scene.board?.flat().filter((seat) => seat !== null).length ?? 0
+
 /** Plays Godot's winning move, and compares both sides with each other and with the moves that were made. */
 async function expectGodotWins(godot: GodotProcess, page: Page, columns: number[]): Promise<void> {
   await godot.shows('Your turn')
@@ -299,6 +302,32 @@ for (const [code, where, counts] of [
     expect([connected.moves.length, other?.moves.length]).toEqual(counts)
     expect(godot.scriptErrors).toEqual([])
   })
+
+it('[GAME-1942] Godot stays connected while views of 64 KiB arrive at 400 kbit/s', async () => {
+  await using server = await startServer(starter, 'large-views.json')
+  await using cleanup = new AsyncDisposableStack()
+  const network = await FaultyProxy.open(Number(new URL(server.url).port), 1)
+  cleanup.defer(() => network.close())
+  await using godot = runScene(network.url)
+  await godot.shows('Your turn')
+  network.delay(75)
+  network.downlinkKbps = 400
+
+  async function staysConnected(column: number): Promise<boolean> {
+    const sinceMs = performance.now()
+    const discs = countDiscs(godot)
+    // The view arrives on the socket, in the move's response, and with the error that rejects the cancellation. The
+    // three copies share the link for over 4 s, and the computer's reply follows.
+    godot.send(column)
+    godot.send('cancel')
+    await godot.until('Godot sees the reply', () => countDiscs(godot) === discs + 2)
+    return network.sockets(sinceMs).length === 0
+  }
+
+  // If the machine pauses, Godot is right to reconnect. An add-on that takes a download for silence does so every time.
+  expect((await staysConnected(1)) || (await staysConnected(2)) || (await staysConnected(3))).toBe(true)
+  expect(godot.scriptErrors).toEqual([])
+})
 
 it('[GAME-2] after a restart, Godot is the same guest, resumes its match and reads the whole log', async () => {
   await using server = await startServer(starter)

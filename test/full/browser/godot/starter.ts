@@ -1,6 +1,7 @@
 // Runs the starter's game on one server or on three. The starter keeps no log, so this copy adds one.
 import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { MAX_VIEW_BYTES } from '#src/backend/matches/match-config.ts'
 import { runGamemesh } from '#support/e2e/gamemesh-process.ts'
 import { requireTwoPlayers, shell } from '#support/browser/generated-game.ts'
 import { ROOT } from '#support/project-files.ts'
@@ -20,6 +21,19 @@ export function reduce(state, event, context) {
   if (event.type !== 'move' || outcome.error) return outcome
   return { ...outcome, log: [{ data: { column: event.move + 1 } }, { data: { padding: 'x'.repeat(2000) } }] }
 }`
+
+/** Pads each view to the largest size. */
+const LARGE_VIEW_RULES = `import * as starter from './starter-rules.ts'
+export * from './starter-rules.ts'
+export function view(state, userId) {
+  const unpadded = { ...starter.view(state, userId), padding: '' }
+  return { ...unpadded, padding: 'x'.repeat(${MAX_VIEW_BYTES} - JSON.stringify(unpadded).length) }
+}`
+
+/** The computer is the opponent. */
+const LARGE_VIEW_QUEUES = {
+  duel: { teams: 1, team_size: 1, rules: './large-view-rules.ts', max_state_kib: 64 },
+}
 
 const RECORD_MATCH = `$&
   const record = (globalThis.record = { log: [] })
@@ -41,15 +55,17 @@ export async function buildStarter(folder: string): Promise<void> {
   requireTwoPlayers(folder)
   renameSync(path('rules.ts'), path('starter-rules.ts'))
   writeFileSync(path('rules.ts'), LOGGING_RULES)
+  writeFileSync(path('large-view-rules.ts'), LARGE_VIEW_RULES)
+  writeFileSync(path('large-views.json'), JSON.stringify(LARGE_VIEW_QUEUES))
   edit('src/match.ts', /function showMatch.*/, RECORD_MATCH)
   edit('server.ts', /^await serve/m, WRITE_PID)
 
   await shell(`'${process.execPath}' node_modules/vite/bin/vite.js build --configLoader=native`, folder)
 }
 
-export async function startServer(folder: string) {
+export async function startServer(folder: string, queueFile = 'queues.json') {
   const port = String(await freePorts(1))
-  const env = { PLAYER_KEY, HOST: '127.0.0.1', PORT: port, DATA_DIR: `data.${port}` }
+  const env = { PLAYER_KEY, HOST: '127.0.0.1', PORT: port, DATA_DIR: `data.${port}`, MATCH_QUEUES: queueFile }
   const server = new ServerProcess({ name: port, folder, args: ['server.ts'], env })
   await server.waitUntilReady()
   return { url: server.url, [Symbol.asyncDispose]: () => server.kill() }

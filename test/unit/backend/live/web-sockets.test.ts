@@ -2,13 +2,13 @@ import type { Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
 import { WebSocket } from 'ws'
-import { CLOSE, MAX_MESSAGE_BYTES } from '#src/backend/live/protocol.ts'
+import { CLOSE, LARGE_MESSAGE_BYTES, MAX_MESSAGE_BYTES } from '#src/backend/live/protocol.ts'
 import { acceptWebSocket } from '#src/backend/live/web-sockets.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { type HttpServer, listen } from '#src/platform/http/listen.ts'
 import type { ClientSocket } from '#src/platform/http/sockets.ts'
 import { Wire } from '#support/e2e/http-wire.ts'
-import { CLOSE_FRAME, TEXT_FRAME } from '#support/e2e/websocket-frames.ts'
+import { CLOSE_FRAME, readMessages, TEXT_FRAME } from '#support/e2e/websocket-frames.ts'
 import { eventually } from '#support/eventually.ts'
 
 const HANDSHAKE = [
@@ -138,4 +138,22 @@ it('[LIVE-1524] a frame that arrives one byte at a time closes the socket', asyn
 
   await eventually('the server has reacted', () => closeCode() ?? messages[0])
   expect([closeCode(), messages]).toEqual([POLICY_VIOLATION, []])
+})
+
+it('[LIVE-1940] only a message of more than 16 KiB is announced', async () => {
+  const messageOfBytes = (type: string, bytes: number) => {
+    const paddingBytes = bytes - JSON.stringify({ type, padding: '' }).length
+    // This letter has two bytes.
+    return JSON.stringify({ type, padding: 'é'.padEnd(paddingBytes - 1, 'x') })
+  }
+  wire.write(HANDSHAKE)
+  await accepted.promise
+
+  serverSide.send(messageOfBytes('small', LARGE_MESSAGE_BYTES))
+  serverSide.send(messageOfBytes('large', LARGE_MESSAGE_BYTES + 1))
+  serverSide.send('{"type":"pong"}')
+  await eventually('the messages arrive', () => wire.received.endsWith('{"type":"pong"}'))
+
+  const frames = Buffer.from(wire.received.split('\r\n\r\n')[1] ?? '', 'latin1')
+  expect(readMessages(frames).map(({ type }) => type)).toEqual(['small', 'large_message', 'large', 'pong'])
 })

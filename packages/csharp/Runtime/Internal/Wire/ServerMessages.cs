@@ -50,6 +50,7 @@ namespace Gamemesh.Internal
                     json["detail"].AsString() ?? ""),
                 "queued" => new QueuedMessage(),
                 "busy" => new BusyMessage(),
+                "large_message" => new LargeMessageNotice(),
                 _ => new OtherMessage(),
             };
         }
@@ -116,6 +117,9 @@ namespace Gamemesh.Internal
 
     /// <summary>The server has a score, and is waiting for a slow store.</summary>
     internal sealed record BusyMessage : ServerMessage;
+
+    /// <summary>The next message is large, so it may take seconds to arrive.</summary>
+    internal sealed record LargeMessageNotice : ServerMessage;
 
     /// <summary>A pong or an unknown message. It shows only that the socket works.</summary>
     internal sealed record OtherMessage : ServerMessage;
