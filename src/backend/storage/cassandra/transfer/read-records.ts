@@ -8,16 +8,13 @@ import { unescapeKey } from '../../keys.ts'
 import { type ContentCheck, hasReadableContent } from '../../record-content.ts'
 import { type ScannedRecord, toRemovalRecord, toScoreRecord } from '../../transfer.ts'
 import { fromPartitionKey, isPartitionKey } from '../matches/keys.ts'
-import { KEY_COLUMNS } from '../matches/match-store.ts'
+import { KEY_COLUMNS, MATCHES_PER_PAGE } from '../matches/match-store.ts'
 import { parseRow, PLAYER_COLUMNS, toMicros, toNanos } from '../players/driver-tables.ts'
 import { readSettings } from '../schema/session-settings.ts'
 import type { BulkClient } from './bulk-client.ts'
 import { readSessions } from './read-sessions.ts'
 
 type Records = AsyncGenerator<ScannedRecord>
-
-/** A match's row includes its whole state. */
-const MATCH_PAGE_SIZE = 200
 
 export async function* readRecords(
   bulk: BulkClient,
@@ -78,7 +75,12 @@ async function* readMatchRows(bulk: BulkClient, runtime: Runtime, isReadable: Co
     const keyColumn = KEY_COLUMNS[kind]
     const deleteRow = `DELETE FROM ${bulk.keyspace}.${kind} WHERE ${keyColumn} = ? IF version = ?`
     const columns = `${keyColumn} AS key, version, data, TTL(data) AS ttl`
-    for await (const row of bulk.scan(kind, keyColumn, columns, MATCH_PAGE_SIZE)) {
+    for await (const row of bulk.scan(
+      kind,
+      keyColumn,
+      columns,
+      kind === 'matches' ? MATCHES_PER_PAGE : undefined,
+    )) {
       const { version, data } = row
       const key = fromPartitionKey(row['key'])
       const record = { kind, key, version: Number(version), data, expiresAtMs: expiryMs(row) }
