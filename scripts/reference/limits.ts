@@ -1,4 +1,4 @@
-import { LIST_COST, LOG_PAGE_COST } from '../../src/backend/api/routes/matches.ts'
+import { LIST_COST } from '../../src/backend/api/routes/matches.ts'
 import {
   MAX_BODY_BYTES,
   MAX_MATCH_BODY_BYTES,
@@ -6,6 +6,7 @@ import {
 } from '../../src/backend/api/middleware/middleware.ts'
 import { READ_COST } from '../../src/backend/api/routes/spectators.ts'
 import { ASYNC_COST, JOIN_COST } from '../../src/backend/api/routes/tickets.ts'
+import { ACCOUNT_KIB, ADDRESS_KIB, RESERVE_KIB } from '../../src/backend/auth/byte-budgets.ts'
 import * as rates from '../../src/backend/auth/rate-limiter.ts'
 import { TTL_SECONDS as GUEST_TOKEN_SECONDS } from '../../src/backend/auth/guest-tokens.ts'
 import { MAX_TOKEN_LENGTH } from '../../src/backend/auth/player-tokens.ts'
@@ -113,12 +114,17 @@ const SUBJECTS: readonly Subject[] = [
   {
     title: 'Rate limits per player',
     introduction:
-      'Each server counts separately. Game servers and operators are exempt. Without `PLAYER_KEY`, these limits apply only to WebSockets, and illegal moves count only as messages.',
+      'Each server counts separately. Game servers and operators are exempt. Without `PLAYER_KEY`, bytes are not limited, the other limits apply only to WebSockets, and illegal moves count only as messages.',
     rows: [
       [
         'Requests and messages',
         `${rates.PLAYER_REQUESTS.burstUnits} [units](#cost-of-a-request) at once, then ${rates.UNITS_PER_SECOND} per second`,
         RATE_LIMITED,
+      ],
+      [
+        'Bytes of matches, logs and scores. See [what counts](#bytes-of-a-request).',
+        byteRate(ACCOUNT_KIB),
+        `${problem('rate_limited')}. A socket's watches and scores wait instead.`,
       ],
       [
         'Moves, including illegal ones and retries',
@@ -146,6 +152,11 @@ const SUBJECTS: readonly Subject[] = [
         'Units for requests and messages',
         rate(rates.REQUESTS),
         `${RATE_LIMITED} Each connected guest keeps a reserve of ${rate(rates.RESERVE)}.`,
+      ],
+      [
+        '[Bytes](#bytes-of-a-request) of matches, logs and scores',
+        `${byteRate(ADDRESS_KIB)}. Spectators have a separate budget of the same size.`,
+        'The same as for one player. Connected guests can still move with their reserves.',
       ],
       [
         'WebSockets',
@@ -462,8 +473,7 @@ const COSTS = [
   ["The same, for a guest's address", `1 more per ${rates.JSON_VALUES_PER_UNIT} JSON keys and values`],
   ['A request under `/game/matches`, except a move', '1, plus 1 per 4 KiB'],
   ['`GET /game/players/{player_id}/matches`', `${LIST_COST} more`],
-  ['`GET /game/matches/{match_id}/log`', `${LOG_PAGE_COST} more`],
-  ['`GET /game/players`, `GET /game/sessions`', '1 more per 5 rows of `limit`'],
+  ['`GET /game/sessions`', '1 more per 5 rows of `limit`'],
   ['An attempt to join a lobby', `${JOIN_COST - 1} more`],
   ['A ticket in an asynchronous queue', `${ASYNC_COST - 1} more`],
   ['`watch`', '1 more per 5 players, or 20 more for `top`'],
@@ -483,6 +493,13 @@ export function limits(): string {
     '## Cost of a request',
     'The rate limits of players and guests count these units.',
     table(['Operation', 'Units'], COSTS),
+    '## Bytes of a request',
+    "A request costs the bytes that the server reads from and writes to the store for it, or the size of its response if that is larger. A match's row contains its whole state, so a read or a move costs about 1.2 times the size of the state. This applies to reads, lists, logs, watches, spectators' polls, scores and moves. Sessions, and tickets without a match, are too small to count.",
+    [
+      "- **Pushed updates are free,** so an opponent's moves do not spend your budget.",
+      `- **A socket's first view is free** for ${rates.FREE_FIRST_VIEWS.burstUnits} sockets of a player at once, and then for one every ${time(rates.FREE_FIRST_VIEWS.msPerUnit)}. A further socket pays for it, and closes with 4429 if the budget is used up.`,
+      `- **Moves and other changes use a reserve first.** Each account and each connected guest has ${byteRate(RESERVE_KIB)}.`,
+    ].join('\n'),
   )
 }
 
@@ -508,6 +525,10 @@ function time(ms: number): string {
   const units = { day: 86_400_000, hour: 3_600_000, minute: 60_000, second: 1_000 }
   const [unit, unitMs] = Object.entries(units).find(([, length]) => ms % length === 0) ?? ['millisecond', 1]
   return (ms / unitMs).toLocaleString('en-US', { style: 'unit', unit, unitDisplay: 'long' })
+}
+
+function byteRate({ burstUnits: burstKib, msPerUnit: msPerKib }: BucketLimits): string {
+  return `${bytes(burstKib * 1024)} at once, then ${bytes(Math.round(1000 / msPerKib) * 1024)} per second`
 }
 
 function rate({ burstUnits, msPerUnit }: BucketLimits): string {

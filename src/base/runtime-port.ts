@@ -1,3 +1,4 @@
+import type { ByteBudget } from './byte-budget.ts'
 import { DeadlineExceededError } from './errors.ts'
 import type { RandomStream } from './rng.ts'
 import type { SteadyClock } from './steady-clock.ts'
@@ -128,6 +129,8 @@ export interface DeadlineOptions {
   readonly span?: Span | undefined
   /** Overrides the default priority of the store calls that receive the deadline. */
   readonly priority?: Priority | undefined
+  /** Pays for the rows that a player's request uses. Work that the server does on its own has no budget. */
+  readonly budget?: ByteBudget | undefined
 }
 
 /**
@@ -138,6 +141,7 @@ export class Deadline {
   readonly atMs: number
   readonly span: Span | undefined
   readonly priority: Priority | undefined
+  readonly budget: ByteBudget | undefined
   readonly #nowMs: () => number
   readonly #cancelTimer: () => void
   #abortReason: DeadlineExceededError | undefined
@@ -149,6 +153,7 @@ export class Deadline {
   constructor(nowMs: () => number, ms: number, setTimer: SetTimer, options?: DeadlineOptions) {
     this.span = options?.span
     this.priority = options?.priority
+    this.budget = options?.budget
     this.#nowMs = nowMs
     this.atMs = nowMs() + ms
     this.#cancelTimer = setTimer(Math.max(0, ms), () =>
@@ -240,10 +245,9 @@ export async function withDeadline<T>(
   runtime: Runtime,
   ms: number,
   work: (deadline: Deadline) => Promise<T>,
-  priority?: Priority,
-  span?: Span,
+  options?: DeadlineOptions,
 ): Promise<T> {
-  const deadline = runtime.deadline(ms, { priority, span })
+  const deadline = runtime.deadline(ms, options)
   try {
     return await work(deadline)
   } finally {

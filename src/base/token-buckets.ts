@@ -29,23 +29,38 @@ export class TokenBuckets {
   tryCharge(key: string, units: number): boolean {
     const { burstUnits, msPerUnit } = this.#limits
     const nowMs = this.#clock.monotonicNowMs()
-    if (nowMs >= this.#sweepAtMs) this.#removeFullBuckets(nowMs)
+    const refillMs = this.#refillMs(key, nowMs) + units * msPerUnit
+    if (refillMs > burstUnits * msPerUnit) return false
 
-    const debtMs = Math.max(0, (this.#fullAtMs.get(key) ?? nowMs) - nowMs) + units * msPerUnit
-    if (debtMs > burstUnits * msPerUnit) return false
-
-    this.#fullAtMs.set(key, nowMs + debtMs)
+    this.#fullAtMs.set(key, nowMs + refillMs)
     return true
   }
 
+  /** Deducts `units` even if that overdraws the bucket. A negative number returns units. */
+  adjust(key: string, units: number): void {
+    const nowMs = this.#clock.monotonicNowMs()
+    this.#fullAtMs.set(key, nowMs + this.#refillMs(key, nowMs) + units * this.#limits.msPerUnit)
+  }
+
+  /** Returns how long the bucket stays below zero. */
+  overdrawnForMs(key: string): number {
+    const { burstUnits, msPerUnit } = this.#limits
+    return Math.max(0, this.#refillMs(key, this.#clock.monotonicNowMs()) - burstUnits * msPerUnit)
+  }
+
   refund(key: string, units: number): void {
-    const fullAtMs = this.#fullAtMs.get(key)
-    if (fullAtMs !== undefined) this.#fullAtMs.set(key, fullAtMs - units * this.#limits.msPerUnit)
+    if (this.#fullAtMs.has(key)) this.adjust(key, -units)
   }
 
   drain(key: string): void {
     const { burstUnits, msPerUnit } = this.#limits
     this.#fullAtMs.set(key, this.#clock.monotonicNowMs() + burstUnits * msPerUnit)
+  }
+
+  /** Returns the time until the bucket is full. */
+  #refillMs(key: string, nowMs: number): number {
+    if (nowMs >= this.#sweepAtMs) this.#removeFullBuckets(nowMs)
+    return Math.max(0, (this.#fullAtMs.get(key) ?? nowMs) - nowMs)
   }
 
   #removeFullBuckets(nowMs: number): void {

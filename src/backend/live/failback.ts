@@ -88,12 +88,9 @@ export class Failback {
   async #tryReturn(session: Session, home: string): Promise<void> {
     const { runtime, log } = this.#deps
     try {
-      await withDeadline(
-        runtime,
-        RETURN_TIMEOUT_MS,
-        (deadline) => this.#return(session, home, deadline),
-        'low',
-      )
+      await withDeadline(runtime, RETURN_TIMEOUT_MS, (deadline) => this.#return(session, home, deadline), {
+        priority: 'low',
+      })
     } catch (error) {
       log.debug('failed to return a session to its region; retrying later', { error: errorMessage(error) })
     }

@@ -57,7 +57,7 @@ export class Failover {
       const priority = [...feeds].some(({ resumesMatch }) => resumesMatch) ? 'low' : undefined
       const relocate = (deadline: Deadline) =>
         store.relocate(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline, session)
-      const result = await withDeadline(runtime, RELOCATION_TIMEOUT_MS, relocate, priority)
+      const result = await withDeadline(runtime, RELOCATION_TIMEOUT_MS, relocate, { priority })
       if (result?.hasRelocated) events.sessionRelocated(result.session)
       if (result) this.#onUpdate(result.session)
     } finally {

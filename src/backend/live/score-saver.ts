@@ -1,9 +1,10 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { backoffMs } from '../../base/rng.ts'
-import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { isReadOnly } from '../../platform/http/callers.ts'
 import { problemCode } from '../../platform/http/problems.ts'
+import type { RateLimiter } from '../auth/rate-limiter.ts'
 import { scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
 import { SessionErasedError } from '../players/player-row.ts'
 import type { PlayerService } from '../players/player-service.ts'
@@ -35,6 +36,7 @@ const HTTP_ONLY = 'A socket cannot write protected_metadata. Use PUT /game/playe
 
 export interface ScoreSaverDeps {
   readonly players: Pick<PlayerService, 'write'>
+  readonly rateLimiter: RateLimiter
   readonly scoreWriters: ScoreWriters
   /** Returns when this server last renewed its lease, which takes a write at QUORUM. */
   readonly leaseRenewedAtMs: () => number
@@ -107,16 +109,18 @@ export class ScoreSaver {
   }
 
   async #save(feed: Feed, session: Session, message: ScoreMessage): Promise<void> {
-    const { players, runtime, log } = this.#deps
+    const { players, rateLimiter, runtime, log } = this.#deps
     const { write, score } = message
+    const save = (deadline: Deadline) =>
+      players.write(session.userId, toPlayerWrite(message, session), {
+        requestId: runtime.newId(),
+        deadline,
+        log,
+      })
     try {
-      const row = await withDeadline(runtime, SAVE_TIMEOUT_MS, (deadline) =>
-        players.write(session.userId, toPlayerWrite(message, session), {
-          requestId: runtime.newId(),
-          deadline,
-          log,
-        }),
-      )
+      const row = await withDeadline(runtime, SAVE_TIMEOUT_MS, save, {
+        budget: rateLimiter.openBudget(feed.caller),
+      })
       if (write !== 0) this.#savedAtMs = runtime.monotonicNowMs()
       if (write !== undefined) feed.send('saved', savedMessage(write, score, row, runtime.wallNowMs()))
     } catch (error) {

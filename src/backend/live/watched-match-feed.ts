@@ -1,6 +1,7 @@
 // Alice opens 50 asynchronous matches with views of 64 KiB, which take a minute on her link. Her backlog would need
 // 3 MiB, and if the server disconnected her instead, she would open them all again. While a socket is slow, the server
 // therefore keeps only the ID and version of each match, and reads the matches again one at a time.
+import type { ByteBudget } from '../../base/byte-budget.ts'
 import type { MatchWatchers } from '../matches/async/match-watchers.ts'
 import type { Match } from '../matches/match.ts'
 import type { Feed } from './feed.ts'
@@ -10,11 +11,21 @@ type MatchVersion = Pick<Match, 'matchId' | 'version'>
 
 /** One asynchronous match on one socket. */
 export class WatchedMatchFeed extends SocketMatchFeed<MatchFeedDeps> {
+  /** Pays for reading the match again. */
+  readonly budget: ByteBudget | undefined
   readonly #postponed: PostponedMatches
+  #hasPaid = false
 
-  constructor(feed: Feed, userId: string, deps: MatchFeedDeps, postponed: PostponedMatches) {
+  constructor(
+    feed: Feed,
+    userId: string,
+    deps: MatchFeedDeps,
+    postponed: PostponedMatches,
+    budget: ByteBudget | undefined,
+  ) {
     super(feed, userId, deps)
     this.#postponed = postponed
+    this.budget = budget
   }
 
   override sendMatch(match: Match): void {
@@ -30,6 +41,13 @@ export class WatchedMatchFeed extends SocketMatchFeed<MatchFeedDeps> {
   override close(): void {
     this.#postponed.remove(this)
     super.close()
+  }
+
+  /** The first message is the response to the player's `watch_matches`. The later ones are pushed, so they are free. */
+  protected override send(matchId: string, text: string): void {
+    if (!this.#hasPaid) this.budget?.payForResponse(Buffer.byteLength(text))
+    this.#hasPaid = true
+    super.send(matchId, text)
   }
 }
 
@@ -72,7 +90,7 @@ export class PostponedMatches {
     if (!matchFeed || !wanted) return
 
     const isWanted = () => this.#feed.isOpen && this.#versions.has(matchFeed)
-    const row = await this.#watchers.readAgain(this.#userId, wanted, isWanted)
+    const row = await this.#watchers.readAgain(this.#userId, wanted, isWanted, matchFeed.budget)
     const latest = this.#versions.get(matchFeed)
     if (!latest) return
 

@@ -1,6 +1,12 @@
 import { errorMessage, OperatingError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import { type Deadline, type Priority, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import {
+  type Deadline,
+  type DeadlineOptions,
+  type Priority,
+  type Runtime,
+  withDeadline,
+} from '../../base/runtime-port.ts'
 import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
 import type { MatchFields } from './match.ts'
 import { MAX_MOVE_WAIT_MS } from './writes/limits.ts'
@@ -42,8 +48,12 @@ export class BackgroundWork {
   }
 
   /** Gives `work` a deadline for its store calls. */
-  withTimeout<T>(priority: Priority, work: (deadline: Deadline) => Promise<T>, span?: Span): Promise<T> {
-    return withDeadline(this.#runtime, STORE_TIMEOUT_MS, work, priority, span)
+  withTimeout<T>(
+    priority: Priority,
+    work: (deadline: Deadline) => Promise<T>,
+    options?: Pick<DeadlineOptions, 'span' | 'budget'>,
+  ): Promise<T> {
+    return withDeadline(this.#runtime, STORE_TIMEOUT_MS, work, { ...options, priority })
   }
 
   /** Lets a timer wait for the store as long as a move does, until `cancelTimers` is called. */
@@ -52,7 +62,7 @@ export class BackgroundWork {
       this.#timerDeadlines.add(deadline)
       return work(deadline).finally(() => this.#timerDeadlines.delete(deadline))
     }
-    return withDeadline(this.#runtime, MAX_MOVE_WAIT_MS, track, 'move')
+    return withDeadline(this.#runtime, MAX_MOVE_WAIT_MS, track, { priority: 'move' })
   }
 
   /** A canceled timer stays due, so it is retried or left to another server. */

@@ -50,3 +50,8 @@ export interface MatchConfig {
 
 /** The keys are the names of the queues. */
 export type MatchConfigs = ReadonlyMap<string, MatchConfig>
+
+/** Returns 0 if there are no queues. */
+export function largestStateBytes(queues: MatchConfigs): number {
+  return Math.max(0, ...queues.values().map(({ maxStateBytes = MAX_STATE_BYTES }) => maxStateBytes))
+}

@@ -63,10 +63,12 @@ export async function readMatches(
     return row && isUsable(row) ? row : localMatches.catchUpAndRead(matchId, 'serial', own)
   }
 
+  // The list is admitted as a whole, so that it is never rejected after half of it has been read.
+  const options = { priority: deadline.priority, budget: deadline.budget?.admit('read') }
   // With the request's deadline, all of these reads would skip the store limit's queue.
   const rows = await Promise.all(
     matchIds.map((matchId) =>
-      withDeadline(runtime, deadline.remainingMs(), (own) => read(matchId, own), deadline.priority).catch(
+      withDeadline(runtime, deadline.remainingMs(), (own) => read(matchId, own), options).catch(
         ifUnsupported(matchId),
       ),
     ),

@@ -78,7 +78,7 @@ export class MatchStarter {
         const inserted = await background.withTimeout(
           'high',
           (deadline) => localMatches.open(match.matchId).write(undefined, match, deadline),
-          span,
+          { span },
         )
         // If the row already exists, another server has voided the match.
         outcome = inserted?.status ?? 'void'
@@ -169,7 +169,7 @@ export class MatchStarter {
         Promise.allSettled(
           offers.map((offer) => ticketRows.claimOffer(offer, matchId, rosterVersion, deadline)),
         ),
-      span,
+      { span },
     )
     return claims.every((claim) => claim.status === 'fulfilled' && claim.value !== undefined)
   }

@@ -71,14 +71,14 @@ export const playerCodec: Codec<PlayerState> = {
       writeNanos(writer, timestamp)
       writer.uint32(Number(unsignedScore >> 32n))
       writer.uint32(Number(unsignedScore & LOW_BITS))
-      writer.text(metadata ?? '', 0, MAX_METADATA_LENGTH * UTF8_BYTES_PER_UNIT)
+      writer.text(metadata ?? '', 0, MAX_METADATA_BYTES)
     }),
   decode: (bytes) =>
     decodeWith(bytes, (reader) => {
       const timestamp = readNanos(reader)
       const high = BigInt(reader.uint32())
       const score = BigInt.asIntN(64, (high << 32n) | BigInt(reader.uint32()))
-      const metadata = reader.text(0, MAX_METADATA_LENGTH * UTF8_BYTES_PER_UNIT)
+      const metadata = reader.text(0, MAX_METADATA_BYTES)
       if (!isTimestamp(timestamp) || !isCanonical(metadata)) return undefined
       return { score, timestamp, ...(metadata !== '' && { metadata }) }
     }),
@@ -114,6 +114,7 @@ export function playerIdError(id: string): string | undefined {
 
 /** The maximum length of the canonical JSON, in UTF-16 code units. */
 export const MAX_METADATA_LENGTH = 4096
+export const MAX_METADATA_BYTES = MAX_METADATA_LENGTH * UTF8_BYTES_PER_UNIT
 export const MAX_METADATA_DEPTH = 8
 
 export type MetadataResult =

@@ -86,6 +86,12 @@ export function setFinalHandler(
 
 /** Like `res.json`, but the body can contain `SerializedJson`. */
 export function sendJson(res: Response, body: object): void {
+  sendSerializedJson(res, stringifyJson(body))
+}
+
+/** Sends JSON that is already serialized, and charges its size to the caller's budget. */
+export function sendSerializedJson(res: Response, json: string | Buffer): void {
+  res.locals.budget?.payForResponse(Buffer.byteLength(json))
   if (!res.hasHeader('content-type')) res.type('json')
-  res.send(stringifyJson(body))
+  res.send(json)
 }

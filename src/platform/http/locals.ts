@@ -1,3 +1,4 @@
+import type { ByteBudget } from '../../base/byte-budget.ts'
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Priority } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
@@ -31,6 +32,8 @@ export interface RequestLocals {
   timeoutMs?: number
   /** The priority of the request's store calls. Like `timeoutMs`, set it before the first use of `context.deadline`. */
   priority?: Priority
+  /** Pays for a player's request by size. Like `timeoutMs`, set it before the first use of `context.deadline`. */
+  budget?: ByteBudget | undefined
   /**
    * True if load shedding rejected the request. Shed requests are logged at debug level, to avoid adding to the load.
    */

@@ -24,8 +24,8 @@ const LARGEST_RULES: Rules<{ moves: number; padding: string }> = {
 }
 
 /** A server whose queues `live` and `daily` have the largest states and views. */
-export function largeMatchServer(store = memoryMatchStore()) {
-  const queue = { rules: directRules(LARGEST_RULES), maxStateBytes: MAX_RULES_STATE_BYTES, minPlayers: 1 }
+export function largeMatchServer(store = memoryMatchStore(), rules = LARGEST_RULES as Rules) {
+  const queue = { rules: directRules(rules), maxStateBytes: MAX_RULES_STATE_BYTES, minPlayers: 1 }
   const queues = testQueues({ ...queue, name: 'live' }, { ...queue, name: 'daily', isAsync: true })
   const server = matchServer('protected', { queues, store })
   const { app, send } = server
@@ -41,15 +41,21 @@ export function largeMatchServer(store = memoryMatchStore()) {
     return match.match_id
   }
 
-  async function connect<C extends Client>(userId: string, client: C): Promise<C> {
+  async function connect<C extends Client>(
+    userId: string,
+    client: C,
+    token = playerToken(userId),
+  ): Promise<C> {
     const { body } = await send(OPERATOR, 'POST /game/start', { user_id: userId })
     const { accept } = await serveInMemory(app).handle({
       method: 'GET',
       target: `/game/sessions/${body.session_id}/live`,
-      headers: { host: 'localhost', ...bearer(playerToken(userId)) },
+      headers: { host: 'localhost', ...bearer(token) },
       isUpgrade: true,
     })
     client.listener = accept?.(client)
+    // The first view can cause a ping before the client has a listener to respond to.
+    if (client.pings > 0 && client.respondsToPings) client.listener?.pong()
     await server.advance(0)
     return client
   }

@@ -1,3 +1,4 @@
+import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
 import { Feed } from '#src/backend/live/feed.ts'
 import { PlayerFeed } from '#src/backend/live/player-feed.ts'
 import type { FeedQuery } from '#src/backend/live/protocol.ts'
@@ -232,7 +233,13 @@ export function createCluster(
     client.ping = () => {
       if (client.respondsToPings) feed.handlePong(runtime.monotonicNowMs())
     }
-    const playerFeed = new PlayerFeed(feed, userId, { moves: NO_MOVES, watchers, viewer, runtime })
+    const playerFeed = new PlayerFeed(feed, userId, {
+      moves: NO_MOVES,
+      rateLimiter: new RateLimiter(runtime, silentLogger),
+      watchers,
+      viewer,
+      runtime,
+    })
     let unfollow = followedTickets?.addFeed(userId, playerFeed)
     return {
       latest: () => client.messages.at(-1),

@@ -67,7 +67,7 @@ export class Moves {
   }
 
   /** Does for a message what the middleware does for a request. The socket has already charged the rate limits. */
-  async handleMessage({ text, caller, userId, address, isClosed }: SocketMove): Promise<MoveOutcome> {
+  async handleMessage({ text, caller, budget, userId, address, isClosed }: SocketMove): Promise<MoveOutcome> {
     const head = { method: 'POST', headers: {}, socket: { remoteAddress: address } }
     const locals = { routeName: ROUTE_NAME, isProtectedRoute: true } as RequestLocals
     const closeContext = openContext(this.#deps, head, locals, isClosed)
@@ -77,6 +77,7 @@ export class Moves {
       record(isClosed() ? CLIENT_CLOSED_REQUEST : status)
     }
     locals.caller = caller
+    locals.budget = budget
     locals.logging = 'quiet'
 
     try {
@@ -120,8 +121,11 @@ export class Moves {
 
       // Only a player's first move in flight may wait for long. Otherwise, 100 guests could queue 500 moves per second.
       if (!admit) return matches.move(body.match_id, move, locals.context)
-      return pendingMoves.add(body.match_id, move, isDisconnected, (deadline, isAbandoned) =>
-        matches.move(body.match_id, move, { deadline }, { admit, isAbandoned }),
+      return pendingMoves.add(
+        body.match_id,
+        move,
+        { isDisconnected, budget: locals.budget },
+        (deadline, isAbandoned) => matches.move(body.match_id, move, { deadline }, { admit, isAbandoned }),
       )
     })
   }

@@ -6,6 +6,7 @@
 // Waiting is pointless on a server that has lost the store. Clients do not repeat a move while their socket works, so such
 // a server must reject the move for its player to try another server.
 import { Alarm } from '../../../base/alarm.ts'
+import type { ByteBudget } from '../../../base/byte-budget.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import type { Match } from '../../matches/match.ts'
 import type { Move } from '../../matches/rules/moves.ts'
@@ -27,6 +28,11 @@ export interface PendingMovesDeps {
 
 /** `isAbandoned` returns true once the player may have sent the move to another server. */
 type ApplyMove = (deadline: Deadline, isAbandoned: () => boolean) => Promise<Match>
+
+interface Sender {
+  readonly isDisconnected: () => boolean
+  readonly budget?: ByteBudget | undefined
+}
 
 interface PendingMove {
   readonly arrivedAtMs: number
@@ -56,8 +62,8 @@ export class PendingMoves {
     return this.#outcomes.get(keyOf(matchId, move))
   }
 
-  add(matchId: string, move: Move, isDisconnected: () => boolean, apply: ApplyMove): Promise<Match> {
-    const outcome = this.#track(isDisconnected, apply)
+  add(matchId: string, move: Move, sender: Sender, apply: ApplyMove): Promise<Match> {
+    const outcome = this.#track(sender, apply)
     if (move.updateId === undefined) return outcome
 
     const key = keyOf(matchId, move)
@@ -65,9 +71,9 @@ export class PendingMoves {
     return outcome.finally(() => this.#outcomes.delete(key))
   }
 
-  async #track(isDisconnected: () => boolean, apply: ApplyMove): Promise<Match> {
+  async #track({ isDisconnected, budget }: Sender, apply: ApplyMove): Promise<Match> {
     const { runtime } = this.#deps
-    const deadline = runtime.deadline(MAX_MOVE_WAIT_MS, { priority: 'move' })
+    const deadline = runtime.deadline(MAX_MOVE_WAIT_MS, { priority: 'move', budget })
     const move = { arrivedAtMs: runtime.monotonicNowMs(), deadline }
     this.#moves.add(move)
     this.#alarm.wakeBy(move.arrivedAtMs + MAX_WAIT_WITHOUT_STORE_MS)

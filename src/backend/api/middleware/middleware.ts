@@ -70,7 +70,10 @@ export function createMiddleware({
     onRead: (res: Response, body: Buffer) =>
       rateLimiter.charge(res.locals.caller, parsingCost(body.length), { json: body.toString() }),
   }
-  const auth = createAuth(access, (caller) => charge(caller, 1))
+  const auth = createAuth(access, (locals) => {
+    charge(locals.caller, 1)
+    locals.budget = rateLimiter.openBudget(locals.caller)
+  })
   return {
     ...auth,
     allowStrictly(...roles) {

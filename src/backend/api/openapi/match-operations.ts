@@ -196,7 +196,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     operationId: 'getMatchLog',
     summary: 'Get a page of a match’s log',
     description:
-      'A player gets the public entries, even from before they joined, and their own private ones, up to their departure if they have left. A game server or an operator that omits `user_id` gets every entry. A page counts as five requests against the rate limit.',
+      'A player gets the public entries, even from before they joined, and their own private ones, up to their departure if they have left. A game server or an operator that omits `user_id` gets every entry.',
     requestParams: { path: matchParams, query: logQuery },
     responses: {
       ...MATCH_RESPONSES,

@@ -43,9 +43,7 @@ import { MOVE_ROLES, type Moves } from '../handlers/moves.ts'
 import { allowServerToken, getServerToken } from '../middleware/server-token.ts'
 import { noQuery, validate } from '../validation/validate.ts'
 
-/** In rate limit units. A player can read the longest log in one burst. */
-export const LOG_PAGE_COST = 4
-/** A list reads up to 71 matches. */
+/** In rate limit units. A list takes up to 71 queries, however small its matches are. */
 export const LIST_COST = 20
 
 export interface MatchesRouterDeps {
@@ -121,7 +119,6 @@ export function matchesRouter(
         ? toActor(req, caller)
         : { kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) }
 
-      middleware.charge(caller, LOG_PAGE_COST)
       const page = await matches.readLog(matchId(req, res), actor, { after, userId }, context)
       sendJson(res, logPageView(page, actor.kind !== 'player' && userId === undefined))
     })

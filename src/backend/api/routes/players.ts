@@ -1,10 +1,9 @@
 import type { Router } from 'express'
 import { parseBigIntJson } from '../../../base/exact-json.ts'
 import { type Caller, checkUser } from '../../../platform/http/callers.ts'
-import { createRouter, methodNotAllowed } from '../../../platform/http/express.ts'
+import { createRouter, methodNotAllowed, sendSerializedJson } from '../../../platform/http/express.ts'
 import { parseJsonObject } from '../../../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
-import { readingCost } from '../../auth/rate-limiter.ts'
 import { canReadProtectedMetadata, scoreWriteError, type ScoreWriters } from '../../auth/score-access.ts'
 import { toState } from '../../players/player-row.ts'
 import type { PlayerService } from '../../players/player-service.ts'
@@ -29,7 +28,7 @@ export interface PlayersRouterDeps {
  */
 export function playersRouter(
   { players, scoreWriters }: PlayersRouterDeps,
-  { allow, jsonBytes, shedLoad, newcomers, charge }: Middleware,
+  { allow, jsonBytes, shedLoad, newcomers }: Middleware,
 ): Router {
   const router = createRouter()
 
@@ -38,8 +37,10 @@ export function playersRouter(
     .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const { limit } = validate(bestPlayersQuery, req.query)
       newcomers.checkCapacity(res.locals)
-      charge(res.locals.caller, readingCost(limit))
-      res.type('json').send(rankingJson(await players.cachedBest(limit, res.locals.context)))
+      const best = await players.cachedBest(limit, res.locals.context)
+      // The ranking is cached, so no store call has checked the budget.
+      res.locals.budget?.admit('read')
+      sendSerializedJson(res, rankingJson(best))
     })
     .all(methodNotAllowed)
 
@@ -57,7 +58,7 @@ export function playersRouter(
         score === undefined
           ? (await players.read([id], context)).get(id)
           : toState(await players.write(id, { score, metadata }, context))
-      res.type('json').send(playerJson(id, state, protectedMetadata))
+      sendSerializedJson(res, playerJson(id, state, protectedMetadata))
     })
     .get(allow('player', 'game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
@@ -68,7 +69,7 @@ export function playersRouter(
       ])
       if (!states.has(id) && protectedMetadata === undefined)
         throw new RequestRejectedError('player_not_found', `the player "${id}" has no score`)
-      res.type('json').send(playerJson(id, states.get(id), protectedMetadata))
+      sendSerializedJson(res, playerJson(id, states.get(id), protectedMetadata))
     })
     .delete(allow('game-server', 'operator'), noQuery, shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)

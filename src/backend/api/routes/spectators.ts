@@ -1,7 +1,7 @@
 import type { Router } from 'express'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { createRouter, methodNotAllowed } from '../../../platform/http/express.ts'
+import { createRouter, methodNotAllowed, sendSerializedJson } from '../../../platform/http/express.ts'
 import { logQuietly } from '../../../platform/http/middleware/request-log.ts'
 import { RateLimiter } from '../../auth/rate-limiter.ts'
 import type { SpectatorCache } from '../../matches/spectators/spectator-cache.ts'
@@ -13,7 +13,10 @@ import { noQuery, validate } from '../validation/validate.ts'
 /** The extra rate limit units of a poll that reads the store, as every poll of a random ID does. */
 export const READ_COST = 9
 
-export interface SpectatorsRouterDeps extends Pick<MiddlewareDeps, 'access' | 'loadShedder' | 'newcomers'> {
+export interface SpectatorsRouterDeps extends Pick<
+  MiddlewareDeps,
+  'access' | 'loadShedder' | 'newcomers' | 'rateLimiter'
+> {
   readonly spectators: Pick<SpectatorCache, 'poll'>
   readonly runtime: Runtime
   readonly log: Logger
@@ -24,6 +27,7 @@ export function spectatorsRouter({
   access,
   loadShedder,
   newcomers,
+  rateLimiter,
   runtime,
   log,
 }: SpectatorsRouterDeps): Router {
@@ -42,9 +46,13 @@ export function spectatorsRouter({
     .get(logQuietly, allowSpectator, noQuery, loadShedder.lowPriorityMiddleware, async (req, res) => {
       const matchId = (res.locals.matchId = validate(matchParams, req.params).match_id)
       newcomers.checkCapacity(res.locals)
+      // An account has one byte budget, whether it plays or watches.
+      const budget = (res.locals.budget = rateLimiter.openBudget(res.locals.caller, { isSpectating: true }))
       try {
-        const response = await spectators.poll(matchId, () => charge(res.locals.caller, READ_COST))
-        res.type('json').send(spectatorBody(response))
+        const response = await spectators.poll(matchId, () => charge(res.locals.caller, READ_COST), budget)
+        // Most responses come from the cache, without a store call that checks the budget.
+        budget?.admit('read')
+        sendSerializedJson(res, spectatorBody(response))
       } catch (error) {
         // One cached failure would otherwise be logged for every spectator.
         res.locals.wasShed = true

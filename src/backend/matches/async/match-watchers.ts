@@ -1,4 +1,5 @@
 import { Alarm } from '../../../base/alarm.ts'
+import type { ByteBudget } from '../../../base/byte-budget.ts'
 import { OverloadedError } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/rng.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
@@ -29,7 +30,8 @@ const TOO_MANY_OPENS = new OverloadedError('the player is opening matches too qu
 
 /** A player's socket. */
 export interface WatchFeed {
-  createMatchFeed(): ClosableMatchFeed
+  openBudget(): ByteBudget | undefined
+  createMatchFeed(budget: ByteBudget | undefined): ClosableMatchFeed
   /** Sends the match's entry in the player's list. */
   sendSummary(match: Match): void
 }
@@ -53,6 +55,8 @@ interface Watch {
 
 interface OpenedMatch {
   readonly feed: ClosableMatchFeed
+  /** Pays for opening and polling the match. While it is used up, the match opens later and its polls are skipped. */
+  readonly budget: ByteBudget | undefined
   /** Set while the match is followed. It retains the `LocalMatch`, even after that has closed. */
   detach?: (() => void) | undefined
   isPolled?: boolean
@@ -126,24 +130,27 @@ export class MatchWatchers {
     userId: string,
     { matchId, version }: Pick<Match, 'matchId' | 'version'>,
     isWanted: () => boolean,
+    budget: ByteBudget | undefined,
   ): Promise<Match | undefined> {
     const { localMatches } = this.#deps
     let row: Match | undefined
     const isBehind = () => (row?.version ?? 0) < version
 
-    await this.#retry(async (deadline) => {
+    const read = async (deadline: Deadline) => {
       const match = localMatches.open(matchId)
       row = match.row
       if (isBehind()) row = await match.read('local', deadline)
       if (isBehind()) row = await localMatches.open(matchId).read('serial', deadline)
-    }, isWanted)
+    }
+    await this.#retry(read, isWanted, budget)
     return row && mayWatch(row, userId) ? row : undefined
   }
 
   /** While the match is followed, its `LocalMatch` polls it and fires its timer on time. */
   #open(userId: string, feed: WatchFeed, watch: Watch, matchId: string): void {
     const { localMatches } = this.#deps
-    const opened: OpenedMatch = { feed: feed.createMatchFeed() }
+    const budget = feed.openBudget()
+    const opened: OpenedMatch = { feed: feed.createMatchFeed(budget), budget }
     const isWanted = () => watch.opened.get(matchId) === opened
     watch.opened.set(matchId, opened)
 
@@ -163,7 +170,7 @@ export class MatchWatchers {
         this.#schedulePoll(userId, watch)
       }
     }
-    void this.#retry(attach, isWanted)
+    void this.#retry(attach, isWanted, budget)
   }
 
   /** Returns the function that stops following the match, or undefined if the server has no room for its row. */
@@ -205,7 +212,7 @@ export class MatchWatchers {
       const row = await localMatches.catchUpAndRead(matchId, 'serial', deadline, userId)
       if (row && mayWatch(row, userId)) sendIfOpened(watch, userId, row)
     }
-    void background.run(() => background.withTimeout('normal', poll))
+    void background.run(() => background.withTimeout('normal', poll, { budget: opened.budget }))
   }
 
   /** The version can rise during a read. After an unknown outcome, the store may never reach it. */
@@ -237,11 +244,14 @@ export class MatchWatchers {
   async #retry(
     work: (deadline: Deadline) => Promise<void>,
     shouldTry: (attempts: number) => boolean,
+    budget?: ByteBudget,
   ): Promise<void> {
     const { background, runtime } = this.#deps
     for (let attempts = 0; shouldTry(attempts) && !background.stopped.aborted; attempts++) {
       let hasSucceeded = false
-      await background.run(() => background.withTimeout('normal', work).then(() => (hasSucceeded = true)))
+      await background.run(() =>
+        background.withTimeout('normal', work, { budget }).then(() => (hasSucceeded = true)),
+      )
       if (hasSucceeded || !shouldTry(attempts + 1)) return
 
       const delayMs = backoffMs(runtime.random('match-watchers'), attempts + 1, FIRST_RETRY_MS, MAX_RETRY_MS)

@@ -102,7 +102,9 @@ export class ReminderWriter {
 
     let isStored = false
     const write = (deadline: Deadline) => this.write(reminder, deadline).then(() => (isStored = true))
-    await background.run(() => withDeadline(runtime, Math.min(TIMEOUT_MS, this.#remainingMs()), write, 'low'))
+    await background.run(() =>
+      withDeadline(runtime, Math.min(TIMEOUT_MS, this.#remainingMs()), write, { priority: 'low' }),
+    )
     this.#consecutiveFailures = isStored ? 0 : this.#consecutiveFailures + 1
     // An earlier reminder can replace this one during the write.
     if (isStored) return this.#queued.get(matchId) === reminder && this.#queued.delete(matchId)

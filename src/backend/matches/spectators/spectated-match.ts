@@ -1,3 +1,4 @@
+import type { ByteBudget } from '../../../base/byte-budget.ts'
 import { type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
 import type { ServerHealth } from '../../regions/health/server-health.ts'
 import { MIN_OUTAGE_MS } from '../../regions/outages/outages.ts'
@@ -71,11 +72,11 @@ export class SpectatedMatch {
   }
 
   /** Never rejects. */
-  refresh(): Promise<void> {
+  refresh(budget: ByteBudget | undefined): Promise<void> {
     const { runtime } = this.#deps
     this.#readAtMs = runtime.monotonicNowMs()
 
-    const finished = this.#read()
+    const finished = this.#read(budget)
       .then((row) => this.#update(row))
       .catch((error: unknown) => void (this.#error = error))
       .finally(() => (this.#pendingRead = undefined))
@@ -114,13 +115,13 @@ export class SpectatedMatch {
   }
 
   /** Bypasses `MatchRows`, which would fire a due timer. Unlike a serial read, a local read contends with no write. */
-  #read(): Promise<Match | undefined> {
+  #read(budget: ByteBudget | undefined): Promise<Match | undefined> {
     return withDeadline(
       this.#deps.runtime,
       READ_TIMEOUT_MS,
       (deadline) =>
         within(deadline, 'reading the match', readMatchRow(this.#deps, this.#matchId, 'local', deadline)),
-      'low',
+      { priority: 'low', budget },
     )
   }
 

@@ -1,3 +1,4 @@
+import type { ByteBudget } from '../../../base/byte-budget.ts'
 import { OverloadedError } from '../../../base/errors.ts'
 import { type MatchConfigs, MAX_VIEW_BYTES } from '../match-config.ts'
 import {
@@ -33,26 +34,28 @@ export class SpectatorCache {
       })
   }
 
-  /** Calls `chargeRead` if this poll would cause a read. It can throw to prevent that read. */
-  async poll(matchId: string, chargeRead: () => void): Promise<SpectatorResponse> {
+  /** Calls `chargeRead` if this poll would cause a read. It can throw to prevent that read, and so can `budget`, which pays for it. */
+  async poll(matchId: string, chargeRead: () => void, budget?: ByteBudget): Promise<SpectatorResponse> {
     const known = this.#matches.get(matchId)
     if (known && !known.isReadDue) return known.poll()
 
     chargeRead()
+    // Spectators share the outcome of a read, so one spectator's budget must not reject it later.
+    const admitted = budget?.admit('read')
     this.#evict(known)
     if (!known && this.#isFull()) throw FULL
 
     const match = known ?? new SpectatedMatch(this.#deps, matchId)
-    void this.#refresh(matchId, match)
+    void this.#refresh(matchId, match, admitted)
     return match.poll()
   }
 
-  async #refresh(matchId: string, match: SpectatedMatch): Promise<void> {
+  async #refresh(matchId: string, match: SpectatedMatch, budget: ByteBudget | undefined): Promise<void> {
     this.#matches.delete(matchId)
     this.#matches.set(matchId, match)
 
     const bytesBefore = match.bytes
-    await match.refresh()
+    await match.refresh(budget)
     if (this.#matches.get(matchId) === match) this.#bytes += match.bytes - bytesBefore
   }
 

@@ -1,5 +1,6 @@
 import type { Request, RequestHandler } from 'express'
 import { type Caller, forbidden, type Role, unauthorized } from '../callers.ts'
+import type { RequestLocals } from '../locals.ts'
 import { isUpgrade } from '../sockets.ts'
 
 /** Authenticates requests. Each kind of server has its own implementation. */
@@ -35,7 +36,10 @@ const ROLE_NAMES: Readonly<Record<Role, string>> = {
  * Creates the auth middleware. `onAuthorized` runs after the role check and can throw to reject the request, for
  * example to enforce a rate limit.
  */
-export function createAuth(authenticator: Authenticator, onAuthorized?: (caller: Caller) => void): Auth {
+export function createAuth(
+  authenticator: Authenticator,
+  onAuthorized?: (locals: RequestLocals) => void,
+): Auth {
   function middleware(roles: readonly Role[], isSocket: boolean): RequestHandler {
     const needsCredential = authenticator.requiresCredential(roles)
     return async (req, res, next) => {
@@ -44,7 +48,7 @@ export function createAuth(authenticator: Authenticator, onAuthorized?: (caller:
       const authenticatesLater = isSocket && isUpgrade(req) && caller.kind === 'anonymous'
       if (needsCredential && !authenticatesLater) {
         authorize(caller, roles, req.method)
-        onAuthorized?.(caller)
+        onAuthorized?.(res.locals)
       }
       next()
     }

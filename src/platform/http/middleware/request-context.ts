@@ -82,8 +82,8 @@ export function openContext(
       const route = { method: req.method, path: routeName(req, locals) }
       locals.span = tracer.start(route, trace, isTracedByMain)
     }
-    const { timeoutMs = requestTimeoutMs, priority, span } = locals
-    const newDeadline = runtime.deadline(timeoutMs, { priority, span })
+    const { timeoutMs = requestTimeoutMs, priority, span, budget } = locals
+    const newDeadline = runtime.deadline(timeoutMs, { priority, span, budget })
     if (wasAborted || isDisconnected()) newDeadline.cancel(DISCONNECTED)
     return newDeadline
   }

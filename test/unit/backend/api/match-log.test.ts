@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import { PLAYER_REQUESTS } from '#src/backend/auth/rate-limiter.ts'
 import { logPageResponse, matchListResponse, matchResponse } from '#src/backend/schemas/match.ts'
 import { directRules } from '#support/direct-rules.ts'
 import { testQueues } from '#support/memory-matches.ts'
@@ -132,7 +133,8 @@ describe('GET /game/matches/{match_id}/log', () => {
       times(5_000, Number),
     )
 
-    for (let count = pages.length; count < 20; count++) await readLog(BOB, '?after=501')
+    for (let count = pages.length; count < PLAYER_REQUESTS.burstUnits; count++)
+      await readLog(BOB, '?after=501')
     await send(BOB, `GET ${path}/log`).expect(429)
   })
 })

@@ -168,8 +168,6 @@ describe('a player', () => {
   })
 
   it.each([
-    ['the leaderboard', 'GET', '/game/players', '', 4],
-    ['the top ten', 'GET', '/game/players?limit=10', '', 33],
     ['a list of sessions', 'GET', '/game/sessions?user_id=alice', '', 9],
     ['a body of 9 KiB', 'PUT', '/game/players/alice', '{"score":1}'.padEnd(9 * 1024), 10],
   ])('[HTTP-45] pays a higher rate limit cost for %s', async (_what, method, target, body, expected) => {
@@ -188,7 +186,7 @@ describe('a player', () => {
     client.listener = accept?.(client)
     for (let sent = 0; sent < 4; sent++) client.say({ type: 'watch', players: 'top' })
     expect(client.closed).toBeUndefined()
-    expect((await get(app, '/game/players', headers)).status).toBe(429)
+    expect((await get(app, '/game/sessions?user_id=alice&limit=100', headers)).status).toBe(429)
   })
 })
 

@@ -1,3 +1,4 @@
+import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
 import { PlayerSubscriptions } from '#src/backend/live/player-subscriptions.ts'
 import { Feed } from '#src/backend/live/feed.ts'
 import type { Watch } from '#src/backend/live/protocol.ts'
@@ -54,7 +55,13 @@ export function scoreCluster() {
     const listeners: PlayerListener[] = [scoreRouter]
     const players = new PlayerService(store, runtime, listeners)
     const subscriptions = new PlayerSubscriptions(
-      { players, scoreRouter, runtime, log: silentLogger },
+      {
+        players,
+        scoreRouter,
+        rateLimiter: new RateLimiter(runtime, silentLogger),
+        runtime,
+        log: silentLogger,
+      },
       signal,
     )
     listeners.push(subscriptions)

@@ -1,4 +1,5 @@
 import * as quizRules from '#support/quiz-rules.ts'
+import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
 import { Feed } from '#src/backend/live/feed.ts'
 import { PlayerFeed } from '#src/backend/live/player-feed.ts'
 import type { MatchmakingFeature } from '#src/backend/wiring/matchmaking.ts'
@@ -72,7 +73,13 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
     const client = new Client()
     const { followedTickets, matches } = servers[site]
     const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
-    const deps = { moves: NO_MOVES, watchers: matches.watchers, viewer: matches.viewer, runtime }
+    const deps = {
+      moves: NO_MOVES,
+      rateLimiter: new RateLimiter(runtime, silentLogger),
+      watchers: matches.watchers,
+      viewer: matches.viewer,
+      runtime,
+    }
     followedTickets?.addFeed(String(index), new PlayerFeed(feed, String(index), deps))
     return client
   })

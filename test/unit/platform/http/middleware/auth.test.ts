@@ -32,7 +32,7 @@ function createServer(isProtected: boolean) {
         return caller
       },
     },
-    (caller) => authorized.push(caller.kind),
+    ({ caller }) => authorized.push(caller.kind),
   )
   const { app } = testApp((routes) =>
     routes

@@ -1,0 +1,156 @@
+// Limits on the number of requests do not protect the link to the store. One list of 70 large matches reads 10 MB, so a
+// dozen guests could fill the link of a distant region, and everyone's moves there would wait behind their data.
+//
+// A player's request therefore costs the bytes that it reads from and writes to the store, or the size of its response if
+// that is larger. An operation can start while the budget is above zero, and may overdraw it. Each call pays its expected
+// size first, because a thousand calls could otherwise start before the size of the first row is known.
+//
+// What the server reads or sends on its own is free, such as an opponent's move, so nobody can spend another account's budget.
+import type { ByteBudget, Transfer, TransferDeadline } from '../../base/byte-budget.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import { type BucketLimits, TokenBuckets } from '../../base/token-buckets.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { TransferWindows } from './transfer-windows.ts'
+
+/** The buckets count whole KiB. Otherwise, a player could time their rejections to learn the exact size of a secret state. */
+const KIB = 1024
+
+/** The burst covers a player who lists 70 matches of the largest size, opens 50 of them, and reads a full log. */
+export const ACCOUNT_KIB: BucketLimits = { burstUnits: 24 * 1_024, msPerUnit: 1_000 / 1_024 }
+/** A quarter of a link of 100 Mbit/s. A guest who is alone at an address gets the same burst as any other player. */
+export const ADDRESS_KIB: BucketLimits = { ...ACCOUNT_KIB, msPerUnit: 1_000 / (3 * 1_024) }
+/**
+ * Moves and other changes use this reserve first. Ann can therefore keep playing after an opponent on her network has used
+ * up their address's budget, and a school's ordinary moves do not need that budget at all. The burst is below the largest
+ * row, so that 100 guests can put only one such move each ahead of Ann's.
+ */
+export const RESERVE_KIB: BucketLimits = { burstUnits: 96, msPerUnit: 1_000 / 32 }
+
+const ACCOUNT_EXHAUSTED =
+  'rate limit exceeded: each player can read or write 1 MiB of matches and scores per second'
+const ADDRESS_EXHAUSTED = 'the guests at this address have read or written too much data; try again later'
+
+export interface Payer {
+  readonly userId: string
+  /** Names the budget that a guest shares with others. */
+  readonly address: string | undefined
+  readonly hasReserve: boolean
+}
+
+/** What pays for an operation: the player's reserve, or their account together with their address. */
+interface Source {
+  /** Names the transfer window. */
+  readonly window: string
+  pay(kib: number): void
+}
+
+/** This server's byte budgets of all accounts and addresses. */
+export class ByteBudgets {
+  readonly #accounts: TokenBuckets
+  readonly #addresses: TokenBuckets
+  readonly #reserves: TokenBuckets
+  readonly #windows = new TransferWindows()
+  readonly #onAddressExhausted: (address: string) => void
+
+  constructor(clock: Pick<Runtime, 'monotonicNowMs'>, onAddressExhausted: (address: string) => void) {
+    this.#accounts = new TokenBuckets(clock, ACCOUNT_KIB)
+    this.#addresses = new TokenBuckets(clock, ADDRESS_KIB)
+    this.#reserves = new TokenBuckets(clock, RESERVE_KIB)
+    this.#onAddressExhausted = onAddressExhausted
+  }
+
+  /** Returns the budget for one request. */
+  open(payer: Payer): ByteBudget {
+    let lastSource: Source | undefined
+    let paidKib = 0
+
+    const pay = (source: Source, kib: number) => {
+      paidKib += kib
+      source.pay(kib)
+    }
+    const payForResponse = (bytes: number) => {
+      const unpaidKib = Math.floor(bytes / KIB) - paidKib
+      if (unpaidKib > 0) pay(lastSource ?? this.#account(payer), unpaidKib)
+    }
+    const admit = (operation: 'read' | 'change') => {
+      const source = (lastSource = this.#chooseSource(payer, operation))
+      const admitted: ByteBudget = {
+        admit: () => admitted,
+        transfer: (transfer, deadline) =>
+          this.#transfer(transfer, deadline, source.window, (kib) => pay(source, kib)),
+        payForResponse,
+      }
+      return admitted
+    }
+    return {
+      admit,
+      transfer: async (transfer, deadline) => admit('read').transfer(transfer, deadline),
+      payForResponse,
+    }
+  }
+
+  /** Throws `rate_limited` if nothing can pay for the operation. */
+  #chooseSource(payer: Payer, operation: 'read' | 'change'): Source {
+    const { userId, address, hasReserve } = payer
+    if (operation === 'change' && hasReserve && this.#reserves.overdrawnForMs(userId) === 0)
+      return this.#reserve(payer)
+
+    const accountWaitMs = this.#accounts.overdrawnForMs(userId)
+    if (accountWaitMs > 0) throw rateLimited(ACCOUNT_EXHAUSTED, accountWaitMs)
+
+    const addressWaitMs = address === undefined ? 0 : this.#addresses.overdrawnForMs(address)
+    if (address === undefined || addressWaitMs === 0) return this.#account(payer)
+
+    this.#onAddressExhausted(address)
+    // The reserve can recover long before the address does, so a change should be retried soon.
+    throw rateLimited(ADDRESS_EXHAUSTED, operation === 'change' ? 1_000 : addressWaitMs)
+  }
+
+  /** Has its own window, so that a move does not wait behind the reads from its address. */
+  #reserve(payer: Payer): Source {
+    return { window: `reserve of ${ownerOf(payer)}`, pay: (kib) => this.#reserves.adjust(payer.userId, kib) }
+  }
+
+  #account(payer: Payer): Source {
+    const { userId, address } = payer
+    const pay = (kib: number) => {
+      this.#accounts.adjust(userId, kib)
+      if (address !== undefined) this.#addresses.adjust(address, kib)
+    }
+    return { window: ownerOf(payer), pay }
+  }
+
+  async #transfer<T>(
+    { call, expectedBytes, actualBytes }: Transfer<T>,
+    deadline: TransferDeadline,
+    window: string,
+    pay: (kib: number) => void,
+  ): Promise<T> {
+    const expectedKib = Math.ceil(expectedBytes / KIB)
+    pay(expectedKib)
+
+    let hasStarted = false
+    const start = () => {
+      hasStarted = true
+      return call()
+    }
+    try {
+      const result = await this.#windows.run(window, expectedBytes, deadline, start)
+      pay(Math.ceil(actualBytes(result) / KIB) - expectedKib)
+      return result
+    } catch (error) {
+      // The store still sends the rows of a call that has timed out. Other failures, such as an outage, cost nothing.
+      if (!hasStarted || !deadline.expired) pay(-expectedKib)
+      throw error
+    }
+  }
+}
+
+function ownerOf({ userId, address }: Payer): string {
+  return address === undefined ? `account ${userId}` : `address ${address}`
+}
+
+function rateLimited(detail: string, waitMs: number): RequestRejectedError {
+  const headers = { 'retry-after': String(Math.ceil(waitMs / 1_000)) }
+  return new RequestRejectedError('rate_limited', detail, { headers })
+}

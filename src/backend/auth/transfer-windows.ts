@@ -1,0 +1,57 @@
+// A byte budget allows a burst of 24 MiB, which takes two seconds on a link of 100 Mbit/s. If the server requested it all at
+// once, it would queue up on the link, where a move cannot overtake it. Each account or address therefore has a window, as
+// in TCP: only 2 MiB of its store calls are in flight, and the others wait here. A nearby store empties the window within
+// milliseconds, so only a slow link makes anyone wait, and it is the burst's sender.
+import type { TransferDeadline } from '../../base/byte-budget.ts'
+import { OverloadedError } from '../../base/errors.ts'
+
+export const WINDOW_BYTES = 2 * 1024 * 1024
+
+const NOT_SENT = new OverloadedError(
+  'earlier reads and writes from this player or address are still in flight; retry later',
+)
+
+interface Window {
+  bytesInFlight: number
+  /** Oldest first. The byte budgets and the deadlines bound this queue. */
+  readonly waiting: Set<() => void>
+}
+
+export class TransferWindows {
+  readonly #windows = new Map<string, Window>()
+
+  /** Starts `call` synchronously if the window has room. The last call to start may exceed the window. */
+  async run<T>(key: string, bytes: number, deadline: TransferDeadline, call: () => Promise<T>): Promise<T> {
+    const window = this.#windows.get(key) ?? { bytesInFlight: 0, waiting: new Set() }
+    this.#windows.set(key, window)
+    if (window.bytesInFlight < WINDOW_BYTES) window.bytesInFlight += bytes
+    else await waitForRoom(window, bytes, deadline)
+
+    try {
+      return await call()
+    } finally {
+      window.bytesInFlight -= bytes
+      for (const start of window.waiting) {
+        if (window.bytesInFlight >= WINDOW_BYTES) break
+        start()
+      }
+      if (window.bytesInFlight === 0 && this.#windows.get(key) === window) this.#windows.delete(key)
+    }
+  }
+}
+
+function waitForRoom(window: Window, bytes: number, deadline: TransferDeadline): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const start = () => {
+      window.waiting.delete(start)
+      window.bytesInFlight += bytes
+      stopListening()
+      resolve()
+    }
+    window.waiting.add(start)
+    const stopListening = deadline.onAbort(() => {
+      window.waiting.delete(start)
+      reject(NOT_SENT)
+    })
+  })
+}

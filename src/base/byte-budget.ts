@@ -1,0 +1,25 @@
+/** The part of a `Deadline` that a transfer needs. */
+export interface TransferDeadline {
+  readonly expired: boolean
+  onAbort(listener: () => void): () => void
+}
+
+/** A store call whose size is known only afterward. */
+export interface Transfer<T> {
+  readonly call: () => Promise<T>
+  readonly expectedBytes: number
+  readonly actualBytes: (result: T) => number
+}
+
+/** Pays for one request of a player, by size. `backend/auth/byte-budgets.ts` explains the rules. */
+export interface ByteBudget {
+  /**
+   * Throws `rate_limited` if the budget is used up. Otherwise, returns a budget that pays for one operation without
+   * rejecting any of its calls. A change, such as a move, can use the player's reserve.
+   */
+  admit(operation: 'read' | 'change'): ByteBudget
+  /** Makes the call and pays for it. Unless this budget has come from `admit`, the call is first admitted as a read. */
+  transfer<T>(transfer: Transfer<T>, deadline: TransferDeadline): Promise<T>
+  /** Pays for the part of a response that exceeds the request's transfers. Never throws, because the work is done. */
+  payForResponse(bytes: number): void
+}

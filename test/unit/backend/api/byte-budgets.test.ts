@@ -1,0 +1,212 @@
+import { describe, expect, it, jest } from '@jest/globals'
+import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
+import type { ByteBudget, Transfer } from '#src/base/byte-budget.ts'
+import { Client } from '#support/backend/feeds-fixture.ts'
+import { ALICE, BOB, guestToken, OPERATOR } from '#support/backend/match-fixture.ts'
+import { meteredServer } from './byte-budget-fixture.ts'
+
+const MIB = 1024 * 1024
+const FULL_METADATA = { note: '€'.repeat(4_000) }
+
+type Server = ReturnType<typeof meteredServer>
+
+async function startLargeMatches(server: Server, userId: string, count: number): Promise<string[]> {
+  const ids: string[] = []
+  while (ids.length < count) ids.push(await server.startLobby('daily', userId))
+  for (const id of ids) await server.move(userId, id, 'grow')
+  // The server forgets the rows that it has written.
+  await server.advance(5_000)
+  return ids
+}
+
+/** Spends the player's budget, and that of their address, within the limits on the number of requests. */
+async function useUpBudget(server: Server, userId: string, token: string): Promise<void> {
+  await startLargeMatches(server, userId, MAX_OPEN_SEATS)
+  for (let count = 0; count < 4; count++)
+    await server.send(token, `GET /game/players/${userId}/matches`).expect(200)
+  await server.advance(1_000)
+  await server.send(token, `GET /game/players/${userId}/matches`).expect(429)
+}
+
+/** Makes 25 requests per second. Returns the bytes per second that the server reads or sends, whichever is more. */
+async function measureRate(server: Server, path: string, seconds: number): Promise<number> {
+  const readBefore = server.traffic.readBytes
+  let sentBytes = 0
+  for (let count = 0; count < 25 * seconds; count++) {
+    sentBytes += (await server.send(ALICE, `GET ${path}`)).text.length
+    await server.advance(40)
+  }
+  return Math.max(sentBytes, server.traffic.readBytes - readBefore) / seconds
+}
+
+describe('the byte budget of an account', () => {
+  it('[LOAD-1910] covers a list, 50 views and a full log of the largest size at once', async () => {
+    const server = meteredServer()
+    const logged = await server.startLobby('daily', 'alice')
+    for (let count = 0; count < 255; count++) {
+      await server.move('alice', logged, 'log')
+      await server.advance(200)
+    }
+    await server.move('alice', logged, 'grow')
+    const ids = [logged, ...(await startLargeMatches(server, 'alice', MAX_OPEN_SEATS - 1))]
+
+    const client = await server.connect('alice', new Client())
+    client.say({ type: 'watch_matches', ids })
+    // A rejected read would be retried later than this.
+    await server.advance(400)
+    expect(client.take('match')).toHaveLength(MAX_OPEN_SEATS)
+    await server.send(ALICE, 'GET /game/players/alice/matches').expect(200)
+
+    const entries: unknown[] = []
+    for (let page = { through: 0, has_more: true, entries: [] }; page.has_more; entries.push(...page.entries))
+      page = (await server.send(ALICE, `GET /game/matches/${logged}/log?after=${page.through}`).expect(200))
+        .body
+    expect(entries).toHaveLength(255)
+  })
+
+  it.each([
+    ['its match', 'grow', (id: string) => `/game/matches/${id}`],
+    ['a view that is larger than its state', 'large view', (id: string) => `/game/matches/${id}`],
+    ['its ticket', 'grow', () => '/game/players/alice/ticket'],
+    ['a log', 'grow', (id: string) => `/game/matches/${id}/log`],
+    ['a cached spectator view', 'grow', (id: string) => `/game/matches/${id}/public`],
+  ])('[LOAD-1911] sustains 1 MiB/s when it reads %s', async (_what, move, path) => {
+    const server = meteredServer()
+    await useUpBudget(server, 'alice', ALICE)
+    const id = await server.startLobby('live', 'alice')
+    await server.move('alice', id, move)
+
+    // The first requests wait for the overdrawn budget to recover.
+    await measureRate(server, path(id), 5)
+    const rate = await measureRate(server, path(id), 3)
+    expect(rate / MIB).toBeGreaterThan(0.7)
+    expect(rate / MIB).toBeLessThan(1.1)
+  })
+
+  it("[LOAD-1911] pays for reading another player's match", async () => {
+    const server = meteredServer()
+    await useUpBudget(server, 'alice', ALICE)
+    const [id] = await startLargeMatches(server, 'bob', 1)
+
+    const statuses = new Set<number>()
+    for (let count = 0; count < 60; count++)
+      statuses.add((await server.send(ALICE, `GET /game/matches/${id}`)).status)
+    expect(statuses).toEqual(new Set([404, 429]))
+  })
+
+  it('[LOAD-1911] pays for scores and for the cached leaderboard', async () => {
+    const server = meteredServer()
+    for (let score = 0; score < 100; score++)
+      await server
+        .send(OPERATOR, `PUT /game/players/p${score}`, { score, metadata: FULL_METADATA })
+        .expect(200)
+
+    let bytes = 0
+    for (let count = 0; count < 30; count++)
+      bytes += Buffer.byteLength((await server.send(ALICE, 'GET /game/players?limit=100')).text)
+    expect(Math.round(bytes / MIB)).toBe(24)
+    const { headers } = await server.send(ALICE, 'GET /game/players/p1').expect(429)
+    expect(headers['retry-after']).toBe('1')
+
+    const client = await server.connect('alice', new Client())
+    client.say({ type: 'watch', players: ['p1'] })
+    await server.advance(0)
+    expect(client.take('players')).toEqual([])
+    await server.advance(2_000)
+    expect(client.take('players')).not.toEqual([])
+  })
+
+  it('[LOAD-1912] delays the matches that a socket opens, and leaves small requests and other accounts alone', async () => {
+    const server = meteredServer()
+    const [bobsId] = await startLargeMatches(server, 'bob', 1)
+    await useUpBudget(server, 'alice', ALICE)
+    const { body } = await server.send(OPERATOR, 'GET /game/players/alice/matches')
+    const ids = body.matches.map((match: { match_id: string }) => match.match_id)
+
+    await server.send(BOB, `GET /game/matches/${bobsId}`).expect(200)
+    await server.send(ALICE, 'POST /game/start', { user_id: 'alice' }).expect(201)
+    const client = await server.connect('alice', new Client())
+    client.say({ type: 'watch_matches', ids })
+    await server.advance(500)
+    expect(client.take('match')).toEqual([])
+
+    await server.advance(60_000)
+    expect(client.take('match')).toHaveLength(MAX_OPEN_SEATS)
+    expect(client.closed).toBeUndefined()
+  })
+
+  it("[LOAD-1913] is not needed for a reconnect's first view or an opponent's moves", async () => {
+    const server = meteredServer()
+    await useUpBudget(server, 'alice', ALICE)
+    const id = await server.startLobby('live', 'alice', 'bob')
+    await server.move('bob', id, 'grow')
+
+    const client = await server.connect('alice', new Client())
+    expect(client.take('ticket')).toMatchObject([{ match: { state: expect.any(Array) } }])
+    await server.send(BOB, `POST /game/matches/${id}/moves`, { move: 'grow', state_version: 0 }).expect(200)
+    await server.advance(0)
+    expect(client.take('match').length).toBeGreaterThan(0)
+    await server.send(ALICE, `GET /game/matches/${id}`).expect(429)
+  })
+
+  it("[LOAD-1913] does not pay for the retries that another server's writes cause", async () => {
+    const server = meteredServer()
+    const id = await server.startLobby('live', 'alice')
+    await server.connect('alice', new Client())
+    const write = jest
+      .spyOn(server.store, 'compareAndSet')
+      .mockResolvedValueOnce(false)
+      .mockResolvedValueOnce(false)
+    const transfer = jest.fn(({ call }: Transfer<unknown>) => call())
+    const budget = { admit: () => budget, transfer, payForResponse() {} } as ByteBudget
+
+    const move = { userId: 'alice', moveJson: '"grow"', stateVersion: 0 }
+    const applied = server.appDeps.matches.move(id, move, {
+      deadline: server.runtime.deadline(5_000, { budget }),
+    })
+    await server.advance(1_000)
+    await applied
+    expect(write.mock.calls.length).toBeGreaterThanOrEqual(3)
+    expect(transfer).toHaveBeenCalledTimes(1)
+  })
+
+  it('[LOAD-1914] pays for the first views of sockets that open in quick succession', async () => {
+    const server = meteredServer()
+    await useUpBudget(server, 'alice', ALICE)
+
+    const closes = []
+    for (let count = 0; count < 3; count++) closes.push((await server.connect('alice', new Client())).closed)
+    expect(closes).toEqual([undefined, undefined, { code: 4429, reason: expect.stringContaining('1 MiB') }])
+  })
+})
+
+describe('the byte budget of an address', () => {
+  const [GRACE, GUS] = [guestToken('grace'), guestToken('gus')]
+
+  it('[LOAD-1915] is shared by its guests, but not by accounts or spectators', async () => {
+    const server = meteredServer()
+    const [gusId] = await startLargeMatches(server, 'gus', 1)
+    const [aliceId] = await startLargeMatches(server, 'alice', 1)
+    await useUpBudget(server, 'grace', GRACE)
+
+    const { body } = await server.send(GUS, `GET /game/matches/${gusId}`).expect(429)
+    expect(body.detail).toContain('the guests at this address')
+    await server.send(ALICE, `GET /game/matches/${aliceId}`).expect(200)
+    await server.send(GUS, `GET /game/matches/${gusId}/public`).expect(200)
+  })
+
+  it('[LOAD-1916] leaves a connected guest a reserve for moves', async () => {
+    const server = meteredServer()
+    const id = await server.startLobby('live', 'gus')
+    await server.move('gus', id, 'grow')
+    await server.connect('gus', new Client(), GUS)
+    await useUpBudget(server, 'grace', GRACE)
+
+    const statuses = []
+    for (const move of ['grow', 'grow'])
+      statuses.push(
+        (await server.send(GUS, `POST /game/matches/${id}/moves`, { move, state_version: 0 })).status,
+      )
+    expect(statuses).toEqual([200, 429])
+  })
+})

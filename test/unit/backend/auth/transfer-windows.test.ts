@@ -1,0 +1,40 @@
+import { expect, it } from '@jest/globals'
+import { TransferWindows, WINDOW_BYTES } from '#src/backend/auth/transfer-windows.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+
+const CALL_MS = 150
+
+function setUp() {
+  const { runtime, advance } = manualRuntime()
+  const windows = new TransferWindows()
+  const started: string[] = []
+  const run = (key: string, name: string, timeoutMs = 5_000) =>
+    windows.run(key, WINDOW_BYTES / 2, runtime.deadline(timeoutMs), () => {
+      started.push(name)
+      return runtime.sleep(CALL_MS)
+    })
+  return { advance, started, run }
+}
+
+it("[LOAD-1917] keeps one sender's burst waiting in order, while other senders' calls start at once", async () => {
+  const { advance, started, run } = setUp()
+  for (const name of ['a1', 'a2', 'a3', 'a4', 'a5']) void run('a', name)
+  void run('b', 'b1')
+  expect(started).toEqual(['a1', 'a2', 'b1'])
+
+  await advance(CALL_MS)
+  expect(started.slice(3)).toEqual(['a3', 'a4'])
+  await advance(CALL_MS)
+  expect(started.slice(5)).toEqual(['a5'])
+})
+
+it('never sends a call whose deadline passes while it waits', async () => {
+  const { advance, started, run } = setUp()
+  for (const name of ['a1', 'a2']) void run('a', name)
+  const outcome = run('a', 'late', CALL_MS / 2).catch((error: unknown) => error)
+  void run('a', 'a3')
+
+  await advance(2 * CALL_MS)
+  expect(await outcome).toMatchObject({ code: 'overloaded' })
+  expect(started).toEqual(['a1', 'a2', 'a3'])
+})
