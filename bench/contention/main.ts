@@ -1,9 +1,25 @@
-// `npm run bench -- contention [burst] [floods] [sites] [clock] [abuse]` measures what concurrent requests cost other players.
+// `npm run bench -- contention [burst] [floods] [sites] [clock] [abuse] [distant]` measures what concurrent requests cost other players.
+import { parseArgs } from 'node:util'
 import { createReport, type Row } from '../matches/report.ts'
 import { measureAbuse } from './abuse.ts'
 import { measureClock } from './clock.ts'
+import { measureDistantRegion } from './distant-region.ts'
 import { measureBurst, measureFloods } from './one-site.ts'
 import { measureSites } from './three-sites.ts'
+
+const { positionals: names, values } = parseArgs({
+  allowPositionals: true,
+  options: {
+    'state-kib': { type: 'string', default: '128' },
+    addresses: { type: 'string', default: '1' },
+    floods: { type: 'string', default: '' },
+  },
+})
+const distantOptions = {
+  stateKib: Number(values['state-kib']),
+  addresses: Number(values.addresses),
+  floods: new RegExp(values.floods),
+}
 
 const SCENARIOS = new Map([
   ['burst', measureBurst],
@@ -11,9 +27,9 @@ const SCENARIOS = new Map([
   ['sites', measureSites],
   ['clock', measureClock],
   ['abuse', measureAbuse],
+  ['distant', () => measureDistantRegion(distantOptions)],
 ])
 
-const names = process.argv.slice(2)
 const rows: Row[] = []
 for (const name of names.length > 0 ? names : SCENARIOS.keys()) {
   const measure = SCENARIOS.get(name)
