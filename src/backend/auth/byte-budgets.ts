@@ -15,8 +15,8 @@ import { TransferWindows } from './transfer-windows.ts'
 /** The buckets count whole KiB. Otherwise, a player could time their rejections to learn the exact size of a secret state. */
 const KIB = 1024
 
-/** The burst covers a player who lists 70 matches of the largest size, opens 50 of them, and reads a full log. */
-export const ACCOUNT_KIB: BucketLimits = { burstUnits: 24 * 1_024, msPerUnit: 1_000 / 1_024 }
+/** The burst covers a player who lists 70 matches of the largest size, fetches and watches 50, and reads a full log. */
+export const ACCOUNT_KIB: BucketLimits = { burstUnits: 32 * 1_024, msPerUnit: 1_000 / 1_024 }
 /** A quarter of a link of 100 Mbit/s. A guest who is alone at an address gets the same burst as any other player. */
 export const ADDRESS_KIB: BucketLimits = { ...ACCOUNT_KIB, msPerUnit: 1_000 / (3 * 1_024) }
 /**
@@ -36,6 +36,8 @@ export interface Payer {
   readonly address: string | undefined
   readonly hasReserve: boolean
 }
+
+type Owner = Pick<Payer, 'userId' | 'address'>
 
 /** What pays for an operation: the player's reserve, or their account together with their address. */
 interface Source {
@@ -87,6 +89,17 @@ export class ByteBudgets {
       transfer: async (transfer, deadline) => admit('read').transfer(transfer, deadline),
       payForResponse,
     }
+  }
+
+  /** Returns a budget for reads that cost the player nothing. They have a window, because 100 guests can reconnect at once. */
+  openFree(payer: Owner): ByteBudget {
+    const free: ByteBudget = {
+      admit: () => free,
+      transfer: ({ call, expectedBytes }, deadline) =>
+        this.#windows.run(`free reads of ${ownerOf(payer)}`, expectedBytes, deadline, call),
+      payForResponse() {},
+    }
+    return free
   }
 
   /** Throws `rate_limited` if nothing can pay for the operation. */
@@ -146,7 +159,7 @@ export class ByteBudgets {
   }
 }
 
-function ownerOf({ userId, address }: Payer): string {
+function ownerOf({ userId, address }: Owner): string {
   return address === undefined ? `account ${userId}` : `address ${address}`
 }
 

@@ -1,3 +1,4 @@
+import type { ByteBudget } from '../../base/byte-budget.ts'
 import type { EndReason } from '../matches/match.ts'
 import type { MatchFeed, MatchMetrics } from '../matches/ports.ts'
 import type { ClosedStatus, Ticket, TicketState } from './ticket.ts'
@@ -12,6 +13,8 @@ export interface TicketListener {
 export interface TicketFeed extends MatchFeed {
   /** True if the client reported a running match when it connected. */
   readonly resumesMatch: boolean
+  /** Paces the reads of the ticket's match, without charging the player for them. */
+  openFreeBudget(): ByteBudget | undefined
   /** Sends only what the socket does not have yet. */
   sendTicket(state: TicketState): void
 }

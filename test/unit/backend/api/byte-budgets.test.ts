@@ -1,4 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
+import { WINDOW_BYTES } from '#src/backend/auth/transfer-windows.ts'
+import { MAX_RULES_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
 import type { ByteBudget, Transfer } from '#src/base/byte-budget.ts'
 import { Client } from '#support/backend/feeds-fixture.ts'
@@ -22,10 +24,13 @@ async function startLargeMatches(server: Server, userId: string, count: number):
 /** Spends the player's budget, and that of their address, within the limits on the number of requests. */
 async function useUpBudget(server: Server, userId: string, token: string): Promise<void> {
   await startLargeMatches(server, userId, MAX_OPEN_SEATS)
-  for (let count = 0; count < 4; count++)
+  for (let count = 0; count < 5; count++) {
     await server.send(token, `GET /game/players/${userId}/matches`).expect(200)
-  await server.advance(1_000)
-  await server.send(token, `GET /game/players/${userId}/matches`).expect(429)
+    await server.advance(50)
+  }
+  await server.advance(400)
+  const { body } = await server.send(token, `GET /game/players/${userId}/matches`).expect(429)
+  expect(body.detail).toMatch(/1 MiB/)
 }
 
 /** Makes 25 requests per second. Returns the bytes per second that the server reads or sends, whichever is more. */
@@ -51,6 +56,8 @@ describe('the byte budget of an account', () => {
     const ids = [logged, ...(await startLargeMatches(server, 'alice', MAX_OPEN_SEATS - 1))]
 
     const client = await server.connect('alice', new Client())
+    // The clients fetch each match before they watch it.
+    for (const id of ids) await server.send(ALICE, `GET /game/matches/${id}`).expect(200)
     client.say({ type: 'watch_matches', ids })
     // A rejected read would be retried later than this.
     await server.advance(400)
@@ -102,9 +109,9 @@ describe('the byte budget of an account', () => {
         .expect(200)
 
     let bytes = 0
-    for (let count = 0; count < 30; count++)
+    for (let count = 0; count < 40; count++)
       bytes += Buffer.byteLength((await server.send(ALICE, 'GET /game/players?limit=100')).text)
-    expect(Math.round(bytes / MIB)).toBe(24)
+    expect(Math.floor(bytes / MIB)).toBe(32)
     const { headers } = await server.send(ALICE, 'GET /game/players/p1').expect(429)
     expect(headers['retry-after']).toBe('1')
 
@@ -123,6 +130,7 @@ describe('the byte budget of an account', () => {
     const { body } = await server.send(OPERATOR, 'GET /game/players/alice/matches')
     const ids = body.matches.map((match: { match_id: string }) => match.match_id)
 
+    await server.advance(500)
     await server.send(BOB, `GET /game/matches/${bobsId}`).expect(200)
     await server.send(ALICE, 'POST /game/start', { user_id: 'alice' }).expect(201)
     const client = await server.connect('alice', new Client())
@@ -193,6 +201,23 @@ describe('the byte budget of an address', () => {
     expect(body.detail).toContain('the guests at this address')
     await server.send(ALICE, `GET /game/matches/${aliceId}`).expect(200)
     await server.send(GUS, `GET /game/matches/${gusId}/public`).expect(200)
+  })
+
+  it('[LOAD-1917] lets only a window of reads start when its guests all reconnect at once', async () => {
+    const server = meteredServer()
+    const userIds = Array.from({ length: 20 }, (_, index) => `guest-${index}`)
+    for (const userId of userIds) await server.startLobby('live', userId)
+    await server.advance(60_000)
+
+    const read = server.store.read
+    let matchReads = 0
+    server.store.read = (table, ...rest) => {
+      if (table !== 'matches') return read(table, ...rest)
+      matchReads += 1
+      return new Promise(() => {})
+    }
+    for (const userId of userIds) await server.connect(userId, new Client(), guestToken(userId))
+    expect(matchReads).toBe(WINDOW_BYTES / MAX_RULES_STATE_BYTES)
   })
 
   it('[LOAD-1916] leaves a connected guest a reserve for moves', async () => {
