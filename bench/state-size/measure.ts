@@ -4,13 +4,14 @@ import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { MAX_RULES_STATE_BYTES } from '../../src/backend/matches/match-config.ts'
 import { inParallel } from '../../test/support/load/server-cluster.ts'
+import type { Env } from '../../test/support/server-process.ts'
 import type { MeasuredNode } from '../cassandra/node.ts'
 import { play } from '../saturation/loads.ts'
 import { type Machine, RunningSystem } from '../saturation/running-system.ts'
 import { gamemesh } from '../saturation/systems/gamemesh.ts'
 import { sum } from '../statistics.ts'
 
-const COUNTED_ROUNDS = 10
+const ROUNDS = 10
 const MOVES_IN_FLIGHT = 16
 /** Cassandra deletes a segment after a flush, so each one must be seen before then. */
 const SEGMENT_POLL_MS = 50
@@ -21,39 +22,31 @@ export interface Load {
   readonly seconds: number
 }
 
-export type Cost = Awaited<ReturnType<typeof measure>>
+export type CassandraCost = Awaited<ReturnType<typeof measureOnCassandra>>
 
-/** Plays matches of one size on a new server and in a new keyspace. Every figure is per move, unless its name says otherwise. */
-export async function measure(
-  stateKib: number,
-  node: MeasuredNode,
-  machine: Machine,
-  { players, seconds }: Load,
-) {
+export async function measureOnEmbeddedStore(stateKib: number, machine: Machine, load: Load) {
+  await using running = await RunningSystem.start(gameOfSize(stateKib, machine), machine)
+  await running.growTo(load.players)
+  await playRounds(running)
+  return { stateKib, serverMs: (await play(running, load.seconds)).cpuMicrosPerMove / 1_000 }
+}
+
+/** Uses a new keyspace. Every figure is per move, unless its name says otherwise. */
+export async function measureOnCassandra(stateKib: number, node: MeasuredNode, machine: Machine, load: Load) {
   const keyspace = `state_${stateKib}`
   const paxosMibBefore = node.sizeMib('system', 'paxos')
   await using stack = new AsyncDisposableStack()
   const proxy = stack.use(await startCountingProxy(node.host))
-  const system = gamemesh(`${stateKib} KiB`, join(import.meta.dirname, '../..'), {
-    storeEnv: { STORAGE: 'cassandra', CASSANDRA_HOSTS: proxy.address, CASSANDRA_KEYSPACE: keyspace },
-    queue: { rules: writeRules(machine.directory, stateKib), max_state_kib: MAX_RULES_STATE_BYTES / 1024 },
-  })
-  const running = stack.use(await RunningSystem.start(system, machine))
-  await running.growTo(players)
-  const { tables } = running
+  const storeEnv = { STORAGE: 'cassandra', CASSANDRA_HOSTS: proxy.address, CASSANDRA_KEYSPACE: keyspace }
+  const running = stack.use(await RunningSystem.start(gameOfSize(stateKib, machine, storeEnv), machine))
+  await running.growTo(load.players)
+  const matches = running.tables.length
 
-  // A fixed number of moves counts the bytes, and also warms up the server.
   const sentBytesBefore = proxy.sentBytes()
-  const commitLogBytes = await countCommitLogBytes(node, async () => {
-    using load = new DisposableStack()
-    load.use(running.startPings())
-    for (let round = 0; round < COUNTED_ROUNDS; round++)
-      await inParallel(tables, (table) => table.move(), MOVES_IN_FLIGHT)
-  })
+  const commitLogBytes = await countCommitLogBytes(node, () => playRounds(running))
   const sentBytes = proxy.sentBytes() - sentBytesBefore
-  const countedMoves = COUNTED_ROUNDS * tables.length
 
-  const paced = await play(running, seconds)
+  const paced = await play(running, load.seconds)
   await stack.disposeAsync()
   await node.compact(keyspace)
 
@@ -62,11 +55,24 @@ export async function measure(
     serverMs: paced.cpuMicrosPerMove / 1_000,
     cassandraMs: (1_000 * paced.shares.store) / paced.movesPerSecond,
     playerBytes: paced.bytesPerMove / 2,
-    cassandraBytes: sentBytes / countedMoves,
-    commitLogBytes: commitLogBytes / countedMoves,
-    tableBytesPerMatch: (node.sizeMib(keyspace, 'matches') * MIB) / tables.length,
-    paxosBytesPerMatch: ((node.sizeMib('system', 'paxos') - paxosMibBefore) * MIB) / tables.length,
+    cassandraBytes: sentBytes / (ROUNDS * matches),
+    commitLogBytes: commitLogBytes / (ROUNDS * matches),
+    tableBytesPerMatch: (node.sizeMib(keyspace, 'matches') * MIB) / matches,
+    paxosBytesPerMatch: ((node.sizeMib('system', 'paxos') - paxosMibBefore) * MIB) / matches,
   }
+}
+
+/** Makes a fixed number of moves in every match, which also warms up the server. */
+async function playRounds(running: RunningSystem): Promise<void> {
+  using load = new DisposableStack()
+  load.use(running.startPings())
+  for (let round = 0; round < ROUNDS; round++)
+    await inParallel(running.tables, (table) => table.move(), MOVES_IN_FLIGHT)
+}
+
+function gameOfSize(stateKib: number, { directory }: Machine, storeEnv: Env = {}) {
+  const queue = { rules: writeRules(directory, stateKib), max_state_kib: MAX_RULES_STATE_BYTES / 1024 }
+  return gamemesh(`${stateKib} KiB`, join(import.meta.dirname, '../..'), { storeEnv, queue })
 }
 
 function writeRules(directory: string, stateKib: number): string {
