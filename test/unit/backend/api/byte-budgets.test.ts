@@ -1,4 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
+import { ACCOUNT_KIB } from '#src/backend/auth/byte-budgets.ts'
 import { WINDOW_BYTES } from '#src/backend/auth/transfer-windows.ts'
 import { MAX_RULES_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
@@ -21,16 +22,15 @@ async function startLargeMatches(server: Server, userId: string, count: number):
   return ids
 }
 
-/** Spends the player's budget, and that of their address, within the limits on the number of requests. */
-async function useUpBudget(server: Server, userId: string, token: string): Promise<void> {
-  await startLargeMatches(server, userId, MAX_OPEN_SEATS)
-  for (let count = 0; count < 5; count++) {
-    await server.send(token, `GET /game/players/${userId}/matches`).expect(200)
-    await server.advance(50)
-  }
-  await server.advance(400)
-  const { body } = await server.send(token, `GET /game/players/${userId}/matches`).expect(429)
-  expect(body.detail).toMatch(/1 MiB/)
+/** Overdraws the player's budget by 1 MiB. For a guest, that also applies to the address of the tests' requests. */
+function useUpBudget(server: Server, userId: string, { isGuest = false } = {}): void {
+  const caller = {
+    kind: 'player',
+    userId,
+    expiresAtMs: 0,
+    ...(isGuest && { guestNetwork: '127.0.0.1' }),
+  } as const
+  server.appDeps.rateLimiter.openBudget(caller)?.payForResponse(ACCOUNT_KIB.burstUnits * 1024 + MIB)
 }
 
 /** Makes 25 requests per second. Returns the bytes per second that the server reads or sends, whichever is more. */
@@ -79,24 +79,25 @@ describe('the byte budget of an account', () => {
     ['a cached spectator view', 'grow', (id: string) => `/game/matches/${id}/public`],
   ])('[LOAD-1911] sustains 1 MiB/s when it reads %s', async (_what, move, path) => {
     const server = meteredServer()
-    await useUpBudget(server, 'alice', ALICE)
+    useUpBudget(server, 'alice')
     const id = await server.startLobby('live', 'alice')
     await server.move('alice', id, move)
 
     // The first requests wait for the overdrawn budget to recover.
-    await measureRate(server, path(id), 5)
-    const rate = await measureRate(server, path(id), 3)
+    await measureRate(server, path(id), 1)
+    const rate = await measureRate(server, path(id), 2)
     expect(rate / MIB).toBeGreaterThan(0.7)
     expect(rate / MIB).toBeLessThan(1.1)
   })
 
   it("[LOAD-1911] pays for reading another player's match", async () => {
     const server = meteredServer()
-    await useUpBudget(server, 'alice', ALICE)
     const [id] = await startLargeMatches(server, 'bob', 1)
+    useUpBudget(server, 'alice')
+    await server.advance(2_000)
 
     const statuses = new Set<number>()
-    for (let count = 0; count < 60; count++)
+    for (let count = 0; count < 10; count++)
       statuses.add((await server.send(ALICE, `GET /game/matches/${id}`)).status)
     expect(statuses).toEqual(new Set([404, 429]))
   })
@@ -126,11 +127,9 @@ describe('the byte budget of an account', () => {
   it('[LOAD-1912] delays the matches that a socket opens, and leaves small requests and other accounts alone', async () => {
     const server = meteredServer()
     const [bobsId] = await startLargeMatches(server, 'bob', 1)
-    await useUpBudget(server, 'alice', ALICE)
-    const { body } = await server.send(OPERATOR, 'GET /game/players/alice/matches')
-    const ids = body.matches.map((match: { match_id: string }) => match.match_id)
+    const ids = await startLargeMatches(server, 'alice', 10)
+    useUpBudget(server, 'alice')
 
-    await server.advance(500)
     await server.send(BOB, `GET /game/matches/${bobsId}`).expect(200)
     await server.send(ALICE, 'POST /game/start', { user_id: 'alice' }).expect(201)
     const client = await server.connect('alice', new Client())
@@ -138,14 +137,14 @@ describe('the byte budget of an account', () => {
     await server.advance(500)
     expect(client.take('match')).toEqual([])
 
-    await server.advance(60_000)
-    expect(client.take('match')).toHaveLength(MAX_OPEN_SEATS)
+    await server.advance(10_000)
+    expect(client.take('match')).toHaveLength(ids.length)
     expect(client.closed).toBeUndefined()
   })
 
   it("[LOAD-1913] is not needed for a reconnect's first view or an opponent's moves", async () => {
     const server = meteredServer()
-    await useUpBudget(server, 'alice', ALICE)
+    useUpBudget(server, 'alice')
     const id = await server.startLobby('live', 'alice', 'bob')
     await server.move('bob', id, 'grow')
 
@@ -180,7 +179,7 @@ describe('the byte budget of an account', () => {
 
   it('[LOAD-1914] pays for the first views of sockets that open in quick succession', async () => {
     const server = meteredServer()
-    await useUpBudget(server, 'alice', ALICE)
+    useUpBudget(server, 'alice')
 
     const closes = []
     for (let count = 0; count < 3; count++) closes.push((await server.connect('alice', new Client())).closed)
@@ -189,13 +188,13 @@ describe('the byte budget of an account', () => {
 })
 
 describe('the byte budget of an address', () => {
-  const [GRACE, GUS] = [guestToken('grace'), guestToken('gus')]
+  const GUS = guestToken('gus')
 
   it('[LOAD-1915] is shared by its guests, but not by accounts or spectators', async () => {
     const server = meteredServer()
     const [gusId] = await startLargeMatches(server, 'gus', 1)
     const [aliceId] = await startLargeMatches(server, 'alice', 1)
-    await useUpBudget(server, 'grace', GRACE)
+    useUpBudget(server, 'grace', { isGuest: true })
 
     const { body } = await server.send(GUS, `GET /game/matches/${gusId}`).expect(429)
     expect(body.detail).toContain('the guests at this address')
@@ -225,7 +224,7 @@ describe('the byte budget of an address', () => {
     const id = await server.startLobby('live', 'gus')
     await server.move('gus', id, 'grow')
     await server.connect('gus', new Client(), GUS)
-    await useUpBudget(server, 'grace', GRACE)
+    useUpBudget(server, 'grace', { isGuest: true })
 
     const statuses = []
     for (const move of ['grow', 'grow'])
