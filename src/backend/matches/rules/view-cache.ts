@@ -1,4 +1,4 @@
-import { type MatchConfigs, MAX_STATE_BYTES, MAX_VIEW_BYTES } from '../match-config.ts'
+import { largestStateBytes, type MatchConfigs, MAX_STATE_BYTES, MAX_VIEW_BYTES } from '../match-config.ts'
 import type { Match } from '../match.ts'
 
 /** Room for two matches in which 100 players have the largest view, or for thousands of ordinary matches. */
@@ -23,8 +23,7 @@ export class ViewCache {
   #characters = 0
 
   constructor(queues: MatchConfigs) {
-    const stateLimits = queues.values().map(({ maxStateBytes = 0 }) => maxStateBytes)
-    const largestViewBytes = Math.min(Math.max(MAX_STATE_BYTES, ...stateLimits), MAX_VIEW_BYTES)
+    const largestViewBytes = Math.min(Math.max(MAX_STATE_BYTES, largestStateBytes(queues)), MAX_VIEW_BYTES)
     this.#maxCharacters = CAPACITY_IN_VIEWS * largestViewBytes
   }
 

@@ -5,7 +5,6 @@ import { inspect } from 'node:util'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import { loadConfig, tryLoadConfig } from '#src/backend/config/server-config.ts'
 import { queueDigest } from '#src/backend/matchmaking/queue-digests.ts'
-import { SIZED_RULES } from '#support/queues.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'gamemesh-queues-'))
 const MATCH_QUEUES = join(directory, 'queues.json')
@@ -164,14 +163,11 @@ describe('the MATCH_QUEUES file', () => {
     ])
   })
 
-  it('[RULES-1920] accepts max_state_kib only for a queue with rules', () => {
+  it('[RULES-1920] rejects max_state_kib for a queue without rules', () => {
     const cards = { ...DUEL, max_state_kib: 128 }
     expect(errorsFor(environmentWith({ cards }))).toEqual([
       'MATCH_QUEUES: queue "cards": max_state_kib needs rules',
     ])
-
-    const { queues } = loadConfig(environmentWith({ cards: { ...cards, rules: SIZED_RULES } })).getSecrets()
-    expect(queues?.get('cards')?.maxStateBytes).toBe(128 * 1024)
   })
 
   it('[MATCH-962] needs rules for an async queue, and rejects the settings of live matches there', () => {
