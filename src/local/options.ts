@@ -47,7 +47,7 @@ export interface LocalQueue {
   readonly min_players?: number
   /** Defaults to 1,440. Only the time in which the page is visible counts. */
   readonly max_minutes?: number
-  /** Defaults to 128, the most that a server allows. */
+  /** Defaults to 16, as on a server. */
   readonly max_state_kib?: number
   /** Applies the time limits of an asynchronous match. */
   readonly async?: boolean

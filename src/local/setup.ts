@@ -1,4 +1,4 @@
-import { type MatchConfig, MAX_RULES_STATE_BYTES } from '../backend/matches/match-config.ts'
+import { type MatchConfig, MAX_STATE_BYTES } from '../backend/matches/match-config.ts'
 import type { Member } from '../backend/matches/match.ts'
 import type { Rules } from '../backend/matches/rules/rules.ts'
 import { isValidMaxStateKib, MAX_STATE_KIB_RANGE } from '../backend/matches/rules/state-limit.ts'
@@ -29,7 +29,7 @@ export function toSetup(
     team_size: teamSize = PERMISSIVE_QUEUE.teamSize,
     min_players: minPlayers = members.length,
     max_minutes: maxMinutes = PERMISSIVE_QUEUE.maxDurationMs / 60_000,
-    max_state_kib: maxStateKib = MAX_RULES_STATE_BYTES / 1024,
+    max_state_kib: maxStateKib = MAX_STATE_BYTES / 1024,
   } = queue
   check(Number.isFinite(maxMinutes) && maxMinutes > 0, 'max_minutes', 'be a positive number')
   check(isValidMaxStateKib(maxStateKib), 'max_state_kib', `be ${MAX_STATE_KIB_RANGE}`)

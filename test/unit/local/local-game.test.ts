@@ -262,8 +262,8 @@ describe('a saved game', () => {
 describe("a local game's max_state_kib", () => {
   const LARGE = { stateBytes: 128 * 1024, viewBytes: 64 * 1024 }
 
-  it('[RULES-1923] is the maximum unless the queue has another one', async () => {
-    await open({}, sizedRules).ann.move(LARGE)
+  it('[RULES-1923] is 16 unless the queue has another one', async () => {
+    await expect(open({}, sizedRules).ann.move(LARGE)).rejects.toEqual(withCode('rules_failed'))
 
     const { ann } = open({ queue: { max_state_kib: 20 }, resume: false }, sizedRules)
     await ann.move({ stateBytes: 20 * 1024 })
