@@ -155,7 +155,7 @@ const SUBJECTS: readonly Subject[] = [
       ],
       [
         '[Bytes](#bytes-of-a-request) of matches, logs and scores',
-        `${byteRate(ADDRESS_KIB)}. Spectators have a separate budget of the same size.`,
+        `${byteRate(ADDRESS_KIB)}. Spectators have a separate budget of the same size, which is enough for about 45 spectators of a 64 KiB view.`,
         'The same as for one player. Connected guests can still move with their reserves.',
       ],
       [
@@ -494,10 +494,10 @@ export function limits(): string {
     'The rate limits of players and guests count these units.',
     table(['Operation', 'Units'], COSTS),
     '## Bytes of a request',
-    "A request costs the bytes that the server reads from and writes to the store for it, or the size of its response if that is larger. A match's row contains its whole state, so a read or a move costs about 1.2 times the size of the state. This applies to reads, lists, logs, watches, spectators' polls, scores and moves. Sessions, and tickets without a match, are too small to count.",
+    "A request costs the bytes that the server reads from and writes to the store for it, or the size of its response if that is larger. A match's row contains its whole state, so a read or a move costs about 1.2 times the size of the state. A move costs twice that if the player's socket does not follow the match, because the server must read the row first. This applies to reads, lists, logs, watches, spectators' polls, scores and moves. Sessions, and tickets without a match, are too small to count.",
     [
       "- **Pushed updates are free,** so an opponent's moves do not spend your budget.",
-      `- **A socket's first view is free** for ${rates.FREE_FIRST_VIEWS.burstUnits} sockets of a player at once, and then for one every ${time(rates.FREE_FIRST_VIEWS.msPerUnit)}. A further socket pays for it, and closes with 4429 if the budget is used up.`,
+      `- **First views are free,** so a reconnect does not need the budget. A first view is the match that a new socket starts with, or one that it opens with \`watch_matches\`. A player gets ${rate(rates.FREE_FIRST_VIEWS)}, and pays for further ones. A further socket closes with 4429 if the budget is used up.`,
       `- **Moves and other changes use a reserve first.** Each account and each connected guest has ${byteRate(RESERVE_KIB)}.`,
     ].join('\n'),
   )

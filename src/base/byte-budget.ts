@@ -7,12 +7,15 @@ export interface TransferDeadline {
 /** A store call whose size is known only afterward. */
 export interface Transfer<T> {
   readonly call: () => Promise<T>
-  readonly expectedBytes: number
+  /** The estimate can improve while the call waits. */
+  readonly expectedBytes: () => number
   readonly actualBytes: (result: T) => number
 }
 
 /** Pays for one request of a player, by size. `backend/auth/byte-budgets.ts` explains the rules. */
 export interface ByteBudget {
+  /** Names the account, or the address of a guest. */
+  readonly owner: string
   /**
    * Throws `rate_limited` if the budget is used up. Otherwise, returns a budget that pays for one operation without
    * rejecting any of its calls. A change, such as a move, can use the player's reserve.

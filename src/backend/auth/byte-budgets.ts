@@ -21,8 +21,10 @@ export const ACCOUNT_KIB: BucketLimits = { burstUnits: 32 * 1_024, msPerUnit: 1_
 export const ADDRESS_KIB: BucketLimits = { ...ACCOUNT_KIB, msPerUnit: 1_000 / (3 * 1_024) }
 /**
  * Moves and other changes use this reserve first. Ann can therefore keep playing after an opponent on her network has used
- * up their address's budget, and a school's ordinary moves do not need that budget at all. The burst is below the largest
- * row, so that 100 guests can put only one such move each ahead of Ann's.
+ * up their address's budget, and a school's ordinary moves do not need that budget at all.
+ *
+ * Her moves still share a window with the other guests' reserves. One move of the largest size overdraws a reserve, so 100
+ * guests can put at most 100 such moves ahead of hers.
  */
 export const RESERVE_KIB: BucketLimits = { burstUnits: 96, msPerUnit: 1_000 / 32 }
 
@@ -41,8 +43,7 @@ type Owner = Pick<Payer, 'userId' | 'address'>
 
 /** What pays for an operation: the player's reserve, or their account together with their address. */
 interface Source {
-  /** Names the transfer window. */
-  readonly window: string
+  readonly name: 'reserve' | 'account'
   pay(kib: number): void
 }
 
@@ -65,6 +66,7 @@ export class ByteBudgets {
   open(payer: Payer): ByteBudget {
     let lastSource: Source | undefined
     let paidKib = 0
+    const owner = ownerOf(payer)
 
     const pay = (source: Source, kib: number) => {
       paidKib += kib
@@ -76,15 +78,19 @@ export class ByteBudgets {
     }
     const admit = (operation: 'read' | 'change') => {
       const source = (lastSource = this.#chooseSource(payer, operation))
+      // A move must not wait behind the reads from its address, even if they are an opponent's.
+      const window = `${operation} ${source.name} ${owner}`
       const admitted: ByteBudget = {
+        owner,
         admit: () => admitted,
         transfer: (transfer, deadline) =>
-          this.#transfer(transfer, deadline, source.window, (kib) => pay(source, kib)),
+          this.#transfer(transfer, deadline, window, (kib) => pay(source, kib)),
         payForResponse,
       }
       return admitted
     }
     return {
+      owner,
       admit,
       transfer: async (transfer, deadline) => admit('read').transfer(transfer, deadline),
       payForResponse,
@@ -93,10 +99,12 @@ export class ByteBudgets {
 
   /** Returns a budget for reads that cost the player nothing. They have a window, because 100 guests can reconnect at once. */
   openFree(payer: Owner): ByteBudget {
+    const owner = ownerOf(payer)
     const free: ByteBudget = {
+      owner,
       admit: () => free,
       transfer: ({ call, expectedBytes }, deadline) =>
-        this.#windows.run(`free reads of ${ownerOf(payer)}`, expectedBytes, deadline, call),
+        this.#windows.run(`free ${owner}`, expectedBytes, deadline, call),
       payForResponse() {},
     }
     return free
@@ -119,9 +127,8 @@ export class ByteBudgets {
     throw rateLimited(ADDRESS_EXHAUSTED, operation === 'change' ? 1_000 : addressWaitMs)
   }
 
-  /** Has its own window, so that a move does not wait behind the reads from its address. */
   #reserve(payer: Payer): Source {
-    return { window: `reserve of ${ownerOf(payer)}`, pay: (kib) => this.#reserves.adjust(payer.userId, kib) }
+    return { name: 'reserve', pay: (kib) => this.#reserves.adjust(payer.userId, kib) }
   }
 
   #account(payer: Payer): Source {
@@ -130,7 +137,7 @@ export class ByteBudgets {
       this.#accounts.adjust(userId, kib)
       if (address !== undefined) this.#addresses.adjust(address, kib)
     }
-    return { window: ownerOf(payer), pay }
+    return { name: 'account', pay }
   }
 
   async #transfer<T>(
@@ -139,7 +146,7 @@ export class ByteBudgets {
     window: string,
     pay: (kib: number) => void,
   ): Promise<T> {
-    const expectedKib = Math.ceil(expectedBytes / KIB)
+    const expectedKib = Math.ceil(expectedBytes() / KIB)
     pay(expectedKib)
 
     let hasStarted = false

@@ -21,11 +21,22 @@ export class TransferWindows {
   readonly #windows = new Map<string, Window>()
 
   /** Starts `call` synchronously if the window has room. The last call to start may exceed the window. */
-  async run<T>(key: string, bytes: number, deadline: TransferDeadline, call: () => Promise<T>): Promise<T> {
+  async run<T>(
+    key: string,
+    expectedBytes: () => number,
+    deadline: TransferDeadline,
+    call: () => Promise<T>,
+  ): Promise<T> {
     const window = this.#windows.get(key) ?? { bytesInFlight: 0, waiting: new Set() }
     this.#windows.set(key, window)
-    if (window.bytesInFlight < WINDOW_BYTES) window.bytesInFlight += bytes
-    else await waitForRoom(window, bytes, deadline)
+
+    let bytes = 0
+    const enter = () => {
+      bytes = Math.ceil(expectedBytes())
+      window.bytesInFlight += bytes
+    }
+    if (window.bytesInFlight < WINDOW_BYTES) enter()
+    else await waitForRoom(window, enter, deadline)
 
     try {
       return await call()
@@ -40,11 +51,11 @@ export class TransferWindows {
   }
 }
 
-function waitForRoom(window: Window, bytes: number, deadline: TransferDeadline): Promise<void> {
+function waitForRoom(window: Window, enter: () => void, deadline: TransferDeadline): Promise<void> {
   return new Promise((resolve, reject) => {
     const start = () => {
       window.waiting.delete(start)
-      window.bytesInFlight += bytes
+      enter()
       stopListening()
       resolve()
     }

@@ -11,21 +11,13 @@ type MatchVersion = Pick<Match, 'matchId' | 'version'>
 
 /** One asynchronous match on one socket. */
 export class WatchedMatchFeed extends SocketMatchFeed<MatchFeedDeps> {
-  /** Pays for reading the match again. */
-  readonly budget: ByteBudget | undefined
+  /** Pays for the first message, which is the response to the player's `watch_matches`. The later ones are pushed. */
+  firstViewBudget: ByteBudget | undefined
   readonly #postponed: PostponedMatches
-  #hasPaid = false
 
-  constructor(
-    feed: Feed,
-    userId: string,
-    deps: MatchFeedDeps,
-    postponed: PostponedMatches,
-    budget: ByteBudget | undefined,
-  ) {
+  constructor(feed: Feed, userId: string, deps: MatchFeedDeps, postponed: PostponedMatches) {
     super(feed, userId, deps)
     this.#postponed = postponed
-    this.budget = budget
   }
 
   override sendMatch(match: Match): void {
@@ -43,10 +35,9 @@ export class WatchedMatchFeed extends SocketMatchFeed<MatchFeedDeps> {
     super.close()
   }
 
-  /** The first message is the response to the player's `watch_matches`. The later ones are pushed, so they are free. */
   protected override send(matchId: string, text: string): void {
-    if (!this.#hasPaid) this.budget?.payForResponse(Buffer.byteLength(text))
-    this.#hasPaid = true
+    this.firstViewBudget?.payForResponse(Buffer.byteLength(text))
+    this.firstViewBudget = undefined
     super.send(matchId, text)
   }
 }
@@ -56,14 +47,21 @@ export class PostponedMatches {
   readonly #feed: Feed
   readonly #userId: string
   readonly #watchers: Pick<MatchWatchers, 'readAgain'>
+  readonly #freeBudget: ByteBudget | undefined
   /** A newer version keeps the match's place, so that a match that changes often is not starved. */
   readonly #versions = new Map<WatchedMatchFeed, MatchVersion>()
   #isSending = false
 
-  constructor(feed: Feed, userId: string, watchers: Pick<MatchWatchers, 'readAgain'>) {
+  constructor(
+    feed: Feed,
+    userId: string,
+    watchers: Pick<MatchWatchers, 'readAgain'>,
+    freeBudget: ByteBudget | undefined,
+  ) {
     this.#feed = feed
     this.#userId = userId
     this.#watchers = watchers
+    this.#freeBudget = freeBudget
   }
 
   add(matchFeed: WatchedMatchFeed, { matchId, version }: Match): Promise<void> | undefined {
@@ -90,7 +88,12 @@ export class PostponedMatches {
     if (!matchFeed || !wanted) return
 
     const isWanted = () => this.#feed.isOpen && this.#versions.has(matchFeed)
-    const row = await this.#watchers.readAgain(this.#userId, wanted, isWanted, matchFeed.budget)
+    const row = await this.#watchers.readAgain(
+      this.#userId,
+      wanted,
+      isWanted,
+      matchFeed.firstViewBudget ?? this.#freeBudget,
+    )
     const latest = this.#versions.get(matchFeed)
     if (!latest) return
 

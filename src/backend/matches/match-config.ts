@@ -53,5 +53,6 @@ export type MatchConfigs = ReadonlyMap<string, MatchConfig>
 
 /** Returns 0 if there are no queues. */
 export function largestStateBytes(queues: MatchConfigs): number {
-  return Math.max(0, ...queues.values().map(({ maxStateBytes = MAX_STATE_BYTES }) => maxStateBytes))
+  const limits = [...queues.values()].map(({ maxStateBytes = MAX_STATE_BYTES }) => maxStateBytes)
+  return Math.max(0, ...limits)
 }

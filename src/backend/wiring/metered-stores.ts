@@ -5,21 +5,29 @@ import type { Deadline } from '../../base/runtime-port.ts'
 import { MAX_EVENT_LOG_BYTES, MAX_TAIL_BYTES } from '../matches/log/match-log.ts'
 import { largestStateBytes, type MatchConfigs } from '../matches/match-config.ts'
 import type { MatchStore } from '../matches/ports.ts'
+import { RowEstimates } from '../matches/row-estimates.ts'
 import type { PlayerStore } from '../players/player-store.ts'
 import { MAX_METADATA_BYTES } from '../players/player.ts'
 
 const LOG_CHUNK_BYTES = MAX_TAIL_BYTES + MAX_EVENT_LOG_BYTES
 
 export function meterMatchStore(store: MatchStore, queues: MatchConfigs): MatchStore {
-  const expectedRowBytes = largestStateBytes(queues)
+  const estimates = new RowEstimates(largestStateBytes(queues))
   return {
     ...store,
     read(table, key, level, deadline) {
       const call = () => store.read(table, key, level, deadline)
-      if (table !== 'matches') return call()
+      const owner = deadline.budget?.owner
+      if (table !== 'matches' || owner === undefined) return call()
+
+      const callAndRecord = async () => {
+        const row = await call()
+        estimates.record(owner, bytesOf(row?.data))
+        return row
+      }
       return meter(deadline, {
-        call,
-        expectedBytes: expectedRowBytes,
+        call: callAndRecord,
+        expectedBytes: () => estimates.get(owner),
         actualBytes: (row) => bytesOf(row?.data),
       })
     },
@@ -27,14 +35,14 @@ export function meterMatchStore(store: MatchStore, queues: MatchConfigs): MatchS
       const call = () => store.compareAndSet(table, key, expected, row, deadline)
       if (table !== 'matches') return call()
       const bytes = bytesOf(row.data)
-      return meter(deadline, { call, expectedBytes: bytes, actualBytes: () => bytes })
+      return meter(deadline, { call, expectedBytes: () => bytes, actualBytes: () => bytes })
     },
     listEntries(table, partition, after, limit, deadline) {
       const call = () => store.listEntries(table, partition, after, limit, deadline)
       if (table !== 'match_log') return call()
       return meter(deadline, {
         call,
-        expectedBytes: limit * LOG_CHUNK_BYTES,
+        expectedBytes: () => limit * LOG_CHUNK_BYTES,
         actualBytes: (chunks) => chunks.reduce((sum, { value }) => sum + bytesOf(value), 0),
       })
     },
@@ -48,13 +56,13 @@ export function meterPlayerStore(store: PlayerStore): PlayerStore {
     read: (ids, deadline) =>
       meter(deadline, {
         call: () => store.read(ids, deadline),
-        expectedBytes: ids.length * MAX_METADATA_BYTES,
+        expectedBytes: () => ids.length * MAX_METADATA_BYTES,
         actualBytes: (states) => states.values().reduce((sum, { metadata }) => sum + bytesOf(metadata), 0),
       }),
     readProtectedMetadata: (id, deadline) =>
       meter(deadline, {
         call: () => store.readProtectedMetadata(id, deadline),
-        expectedBytes: MAX_METADATA_BYTES,
+        expectedBytes: () => MAX_METADATA_BYTES,
         actualBytes: bytesOf,
       }),
     write: async (id, write, nowNanos, deadline) =>
@@ -62,7 +70,7 @@ export function meterPlayerStore(store: PlayerStore): PlayerStore {
         deadline,
         {
           call: () => store.write(id, write, nowNanos, deadline),
-          expectedBytes: MAX_METADATA_BYTES,
+          expectedBytes: () => MAX_METADATA_BYTES,
           actualBytes: ({ metadata }) => bytesOf(metadata),
         },
         deadline.budget?.admit('change'),

@@ -31,12 +31,14 @@ const TOO_MANY_OPENS = new OverloadedError('the player is opening matches too qu
 /** A player's socket. */
 export interface WatchFeed {
   openBudget(): ByteBudget | undefined
-  createMatchFeed(budget: ByteBudget | undefined): ClosableMatchFeed
+  openFirstViewBudget(): ByteBudget | undefined
+  createMatchFeed(): ClosableMatchFeed
   /** Sends the match's entry in the player's list. */
   sendSummary(match: Match): void
 }
 
 export interface ClosableMatchFeed extends MatchFeed {
+  firstViewBudget?: ByteBudget | undefined
   /** Stops waiting for a view that the rules have not provided yet. */
   close(): void
 }
@@ -48,6 +50,7 @@ export interface WatchRequest {
 }
 
 interface Watch {
+  readonly feed: WatchFeed
   isListWatched: boolean
   readonly opened: Map<string, OpenedMatch>
   pollAlarm?: Alarm
@@ -55,8 +58,6 @@ interface Watch {
 
 interface OpenedMatch {
   readonly feed: ClosableMatchFeed
-  /** Pays for opening and polling the match. While it is used up, the match opens later and its polls are skipped. */
-  readonly budget: ByteBudget | undefined
   /** Set while the match is followed. It retains the `LocalMatch`, even after that has closed. */
   detach?: (() => void) | undefined
   isPolled?: boolean
@@ -91,7 +92,7 @@ export class MatchWatchers {
   /** Replaces what the socket watches. */
   watch(userId: string, feed: WatchFeed, { ids, list }: WatchRequest): void {
     const watches = this.#watches.get(userId) ?? new Map<WatchFeed, Watch>()
-    const watch = watches.get(feed) ?? { isListWatched: list, opened: new Map<string, OpenedMatch>() }
+    const watch = watches.get(feed) ?? { feed, isListWatched: list, opened: new Map<string, OpenedMatch>() }
     watch.isListWatched = list
 
     if (list || ids.length > 0) watches.set(feed, watch)
@@ -105,7 +106,7 @@ export class MatchWatchers {
       unfollow(opened, { isPolled: false })
       opened.feed.close()
     }
-    for (const matchId of ids) if (!watch.opened.has(matchId)) this.#open(userId, feed, watch, matchId)
+    for (const matchId of ids) if (!watch.opened.has(matchId)) this.#open(userId, watch, matchId)
   }
 
   /** Handles a change event from any server. It costs one read, and only if the member is watching here. */
@@ -147,10 +148,11 @@ export class MatchWatchers {
   }
 
   /** While the match is followed, its `LocalMatch` polls it and fires its timer on time. */
-  #open(userId: string, feed: WatchFeed, watch: Watch, matchId: string): void {
+  #open(userId: string, watch: Watch, matchId: string): void {
+    const { feed } = watch
     const { localMatches } = this.#deps
-    const budget = feed.openBudget()
-    const opened: OpenedMatch = { feed: feed.createMatchFeed(budget), budget }
+    const budget = feed.openFirstViewBudget()
+    const opened: OpenedMatch = { feed: feed.createMatchFeed() }
     const isWanted = () => watch.opened.get(matchId) === opened
     watch.opened.set(matchId, opened)
 
@@ -159,6 +161,8 @@ export class MatchWatchers {
 
       const row = await localMatches.catchUpAndRead(matchId, 'serial', deadline, userId)
       if (!row || !mayWatch(row, userId) || !isWanted()) return
+
+      opened.feed.firstViewBudget = budget
       if (!hasOpenSeat(row, userId)) return opened.feed.sendMatch(row)
 
       opened.detach = this.#follow(userId, row, opened.feed)
@@ -212,7 +216,7 @@ export class MatchWatchers {
       const row = await localMatches.catchUpAndRead(matchId, 'serial', deadline, userId)
       if (row && mayWatch(row, userId)) sendIfOpened(watch, userId, row)
     }
-    void background.run(() => background.withTimeout('normal', poll, { budget: opened.budget }))
+    void background.run(() => background.withTimeout('normal', poll, { budget: watch.feed.openBudget() }))
   }
 
   /** The version can rise during a read. After an unknown outcome, the store may never reach it. */

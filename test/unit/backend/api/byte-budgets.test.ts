@@ -1,9 +1,11 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import { ACCOUNT_KIB } from '#src/backend/auth/byte-budgets.ts'
+import { FREE_FIRST_VIEWS } from '#src/backend/auth/rate-limiter.ts'
 import { WINDOW_BYTES } from '#src/backend/auth/transfer-windows.ts'
 import { MAX_RULES_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
 import type { ByteBudget, Transfer } from '#src/base/byte-budget.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
 import { Client } from '#support/backend/feeds-fixture.ts'
 import { ALICE, BOB, guestToken, OPERATOR } from '#support/backend/match-fixture.ts'
 import { meteredServer } from './byte-budget-fixture.ts'
@@ -134,11 +136,13 @@ describe('the byte budget of an account', () => {
     await server.send(ALICE, 'POST /game/start', { user_id: 'alice' }).expect(201)
     const client = await server.connect('alice', new Client())
     client.say({ type: 'watch_matches', ids })
-    await server.advance(500)
-    expect(client.take('match')).toEqual([])
+    await server.advance(400)
+    // The socket itself has taken one of the free first views.
+    const free = FREE_FIRST_VIEWS.burstUnits - 1
+    expect(client.take('match')).toHaveLength(free)
 
     await server.advance(10_000)
-    expect(client.take('match')).toHaveLength(ids.length)
+    expect(client.take('match')).toHaveLength(ids.length - free)
     expect(client.closed).toBeUndefined()
   })
 
@@ -165,7 +169,7 @@ describe('the byte budget of an account', () => {
       .mockResolvedValueOnce(false)
       .mockResolvedValueOnce(false)
     const transfer = jest.fn(({ call }: Transfer<unknown>) => call())
-    const budget = { admit: () => budget, transfer, payForResponse() {} } as ByteBudget
+    const budget = { owner: 'alice', admit: () => budget, transfer, payForResponse() {} } as ByteBudget
 
     const move = { userId: 'alice', moveJson: '"grow"', stateVersion: 0 }
     const applied = server.appDeps.matches.move(id, move, {
@@ -182,8 +186,13 @@ describe('the byte budget of an account', () => {
     useUpBudget(server, 'alice')
 
     const closes = []
-    for (let count = 0; count < 3; count++) closes.push((await server.connect('alice', new Client())).closed)
-    expect(closes).toEqual([undefined, undefined, { code: 4429, reason: expect.stringContaining('1 MiB') }])
+    for (let count = 0; count < 4; count++) closes.push((await server.connect('alice', new Client())).closed)
+    expect(closes).toEqual([
+      undefined,
+      undefined,
+      undefined,
+      { code: 4429, reason: expect.stringContaining('1 MiB') },
+    ])
   })
 })
 
@@ -217,6 +226,32 @@ describe('the byte budget of an address', () => {
     }
     for (const userId of userIds) await server.connect(userId, new Client(), guestToken(userId))
     expect(matchReads).toBe(WINDOW_BYTES / MAX_RULES_STATE_BYTES)
+  })
+
+  it('[LOAD-1918] is not used up by lists of small matches that wait for a slow store', async () => {
+    const server = meteredServer()
+    const userIds = Array.from({ length: 50 }, (_, index) => `guest-${index}`)
+    for (const userId of userIds)
+      for (let count = 0; count < 10; count++) await server.startLobby('daily', userId)
+    const read = server.store.read
+    server.store.read = (...args) => server.runtime.sleep(150).then(() => read(...args))
+
+    const lists = []
+    for (const userId of userIds) {
+      const guest = { kind: 'player', userId, expiresAtMs: 0, guestNetwork: 'school' } as const
+      const deadline = server.runtime.deadline(5_000, {
+        budget: server.appDeps.rateLimiter.openBudget(guest),
+      })
+      const list = server.appDeps.tickets.listMatches(userId, {
+        requestId: userId,
+        deadline,
+        log: silentLogger,
+      })
+      lists.push(list.then(({ length }) => length, String))
+      await server.advance(30)
+    }
+    await server.advance(5_000)
+    expect(new Set(await Promise.all(lists))).toEqual(new Set([10]))
   })
 
   it('[LOAD-1916] leaves a connected guest a reserve for moves', async () => {

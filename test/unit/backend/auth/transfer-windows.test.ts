@@ -9,10 +9,15 @@ function setUp() {
   const windows = new TransferWindows()
   const started: string[] = []
   const run = (key: string, name: string, timeoutMs = 5_000) =>
-    windows.run(key, WINDOW_BYTES / 2, runtime.deadline(timeoutMs), () => {
-      started.push(name)
-      return runtime.sleep(CALL_MS)
-    })
+    windows.run(
+      key,
+      () => WINDOW_BYTES / 2,
+      runtime.deadline(timeoutMs),
+      () => {
+        started.push(name)
+        return runtime.sleep(CALL_MS)
+      },
+    )
   return { advance, started, run }
 }
 
