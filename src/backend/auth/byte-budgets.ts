@@ -28,6 +28,12 @@ export const ADDRESS_KIB: BucketLimits = { ...ACCOUNT_KIB, msPerUnit: 1_000 / (3
  */
 export const RESERVE_KIB: BucketLimits = { burstUnits: 96, msPerUnit: 1_000 / 32 }
 
+/**
+ * Each kind of call has its own window, so that a move never waits behind the reads from its address. Ordinary moves use the
+ * reserve. The changes beyond it get a small window, because a write costs Cassandra several times as much as a read.
+ */
+export const WINDOW_BYTES = { read: 2_048 * KIB, free: 2_048 * KIB, reserve: 2_048 * KIB, change: 256 * KIB }
+
 const ACCOUNT_EXHAUSTED =
   'rate limit exceeded: each player can read or write 1 MiB of matches and scores per second'
 const ADDRESS_EXHAUSTED = 'the guests at this address have read or written too much data; try again later'
@@ -52,7 +58,12 @@ export class ByteBudgets {
   readonly #accounts: TokenBuckets
   readonly #addresses: TokenBuckets
   readonly #reserves: TokenBuckets
-  readonly #windows = new TransferWindows()
+  readonly #windows = {
+    read: new TransferWindows(WINDOW_BYTES.read),
+    free: new TransferWindows(WINDOW_BYTES.free),
+    reserve: new TransferWindows(WINDOW_BYTES.reserve),
+    change: new TransferWindows(WINDOW_BYTES.change),
+  }
   readonly #onAddressExhausted: (address: string) => void
 
   constructor(clock: Pick<Runtime, 'monotonicNowMs'>, onAddressExhausted: (address: string) => void) {
@@ -78,13 +89,12 @@ export class ByteBudgets {
     }
     const admit = (operation: 'read' | 'change') => {
       const source = (lastSource = this.#chooseSource(payer, operation))
-      // A move must not wait behind the reads from its address, even if they are an opponent's.
-      const window = `${operation} ${source.name} ${owner}`
+      const windows = this.#windows[source.name === 'reserve' ? 'reserve' : operation]
       const admitted: ByteBudget = {
         owner,
         admit: () => admitted,
         transfer: (transfer, deadline) =>
-          this.#transfer(transfer, deadline, window, (kib) => pay(source, kib)),
+          this.#transfer(transfer, deadline, windows, owner, (kib) => pay(source, kib)),
         payForResponse,
       }
       return admitted
@@ -104,7 +114,7 @@ export class ByteBudgets {
       owner,
       admit: () => free,
       transfer: ({ call, expectedBytes }, deadline) =>
-        this.#windows.run(`free ${owner}`, expectedBytes, deadline, call),
+        this.#windows.free.run(owner, expectedBytes, deadline, call),
       payForResponse() {},
     }
     return free
@@ -143,7 +153,8 @@ export class ByteBudgets {
   async #transfer<T>(
     { call, expectedBytes, actualBytes }: Transfer<T>,
     deadline: TransferDeadline,
-    window: string,
+    windows: TransferWindows,
+    owner: string,
     pay: (kib: number) => void,
   ): Promise<T> {
     const expectedKib = Math.ceil(expectedBytes() / KIB)
@@ -155,7 +166,7 @@ export class ByteBudgets {
       return call()
     }
     try {
-      const result = await this.#windows.run(window, expectedBytes, deadline, start)
+      const result = await windows.run(owner, expectedBytes, deadline, start)
       pay(Math.ceil(actualBytes(result) / KIB) - expectedKib)
       return result
     } catch (error) {

@@ -1,11 +1,9 @@
 // A byte budget allows a burst of 32 MiB, which takes almost three seconds on a link of 100 Mbit/s. If the server requested it all at
 // once, it would queue up on the link, where a move cannot overtake it. Each account or address therefore has a window, as
-// in TCP: only 2 MiB of its store calls are in flight, and the others wait here. A nearby store empties the window within
+// in TCP: only a few MiB of its calls are in flight, and the others wait here. A nearby store empties the window within
 // milliseconds, so only a slow link makes anyone wait, and it is the burst's sender.
 import type { TransferDeadline } from '../../base/byte-budget.ts'
 import { OverloadedError } from '../../base/errors.ts'
-
-export const WINDOW_BYTES = 2 * 1024 * 1024
 
 const NOT_SENT = new OverloadedError(
   'earlier reads and writes from this player or address are still in flight; retry later',
@@ -18,7 +16,12 @@ interface Window {
 }
 
 export class TransferWindows {
+  readonly #maxBytes: number
   readonly #windows = new Map<string, Window>()
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
 
   /** Starts `call` synchronously if the window has room. The last call to start may exceed the window. */
   async run<T>(
@@ -35,7 +38,7 @@ export class TransferWindows {
       bytes = Math.ceil(expectedBytes())
       window.bytesInFlight += bytes
     }
-    if (window.bytesInFlight < WINDOW_BYTES) enter()
+    if (window.bytesInFlight < this.#maxBytes) enter()
     else await waitForRoom(window, enter, deadline)
 
     try {
@@ -43,7 +46,7 @@ export class TransferWindows {
     } finally {
       window.bytesInFlight -= bytes
       for (const start of window.waiting) {
-        if (window.bytesInFlight >= WINDOW_BYTES) break
+        if (window.bytesInFlight >= this.#maxBytes) break
         start()
       }
       if (window.bytesInFlight === 0 && this.#windows.get(key) === window) this.#windows.delete(key)

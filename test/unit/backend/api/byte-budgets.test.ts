@@ -1,7 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { ACCOUNT_KIB } from '#src/backend/auth/byte-budgets.ts'
+import { ACCOUNT_KIB, WINDOW_BYTES } from '#src/backend/auth/byte-budgets.ts'
 import { FREE_FIRST_VIEWS } from '#src/backend/auth/rate-limiter.ts'
-import { WINDOW_BYTES } from '#src/backend/auth/transfer-windows.ts'
 import { MAX_RULES_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
 import type { ByteBudget, Transfer } from '#src/base/byte-budget.ts'
@@ -225,7 +224,7 @@ describe('the byte budget of an address', () => {
       return new Promise(() => {})
     }
     for (const userId of userIds) await server.connect(userId, new Client(), guestToken(userId))
-    expect(matchReads).toBe(WINDOW_BYTES / MAX_RULES_STATE_BYTES)
+    expect(matchReads).toBe(WINDOW_BYTES.free / MAX_RULES_STATE_BYTES)
   })
 
   it('[LOAD-1918] is not used up by lists of small matches that wait for a slow store', async () => {

@@ -1,12 +1,13 @@
 import { expect, it } from '@jest/globals'
-import { TransferWindows, WINDOW_BYTES } from '#src/backend/auth/transfer-windows.ts'
+import { TransferWindows } from '#src/backend/auth/transfer-windows.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 
+const WINDOW_BYTES = 1_000
 const CALL_MS = 150
 
 function setUp() {
   const { runtime, advance } = manualRuntime()
-  const windows = new TransferWindows()
+  const windows = new TransferWindows(WINDOW_BYTES)
   const started: string[] = []
   const run = (key: string, name: string, timeoutMs = 5_000) =>
     windows.run(
