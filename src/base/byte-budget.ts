@@ -21,6 +21,8 @@ export interface ByteBudget {
    * rejecting any of its calls. A change, such as a move, can use the player's reserve.
    */
   admit(operation: 'read' | 'change'): ByteBudget
+  /** Returns true if a transfer would now have to wait for the owner's earlier ones. */
+  mustWait(): boolean
   /** Makes the call and pays for it. Unless this budget has come from `admit`, the call is first admitted as a read. */
   transfer<T>(transfer: Transfer<T>, deadline: TransferDeadline): Promise<T>
   /** Pays for the part of a response that exceeds the request's transfers. Never throws, because the work is done. */

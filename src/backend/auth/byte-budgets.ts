@@ -29,10 +29,21 @@ export const ADDRESS_KIB: BucketLimits = { ...ACCOUNT_KIB, msPerUnit: 1_000 / (3
 export const RESERVE_KIB: BucketLimits = { burstUnits: 96, msPerUnit: 1_000 / 32 }
 
 /**
+ * The opponent's turn starts when a move arrives. Without this limit, a player could fill their own window, let their move
+ * wait there, and use up that turn. The client sends a rejected move again, with a later arrival time.
+ */
+const MAX_CHANGE_WAIT_MS = 1_500
+
+/**
  * Each kind of call has its own window, so that a move never waits behind the reads from its address. Ordinary moves use the
  * reserve. The changes beyond it get a small window, because a write costs Cassandra several times as much as a read.
  */
-export const WINDOW_BYTES = { read: 2_048 * KIB, free: 2_048 * KIB, reserve: 2_048 * KIB, change: 256 * KIB }
+export const WINDOWS = {
+  read: { maxBytes: 2_048 * KIB, maxWaitMs: Infinity },
+  free: { maxBytes: 2_048 * KIB, maxWaitMs: Infinity },
+  reserve: { maxBytes: 2_048 * KIB, maxWaitMs: MAX_CHANGE_WAIT_MS },
+  change: { maxBytes: 256 * KIB, maxWaitMs: MAX_CHANGE_WAIT_MS },
+}
 
 const ACCOUNT_EXHAUSTED =
   'rate limit exceeded: each player can read or write 1 MiB of matches and scores per second'
@@ -58,18 +69,19 @@ export class ByteBudgets {
   readonly #accounts: TokenBuckets
   readonly #addresses: TokenBuckets
   readonly #reserves: TokenBuckets
-  readonly #windows = {
-    read: new TransferWindows(WINDOW_BYTES.read),
-    free: new TransferWindows(WINDOW_BYTES.free),
-    reserve: new TransferWindows(WINDOW_BYTES.reserve),
-    change: new TransferWindows(WINDOW_BYTES.change),
-  }
+  readonly #windows: Record<keyof typeof WINDOWS, TransferWindows>
   readonly #onAddressExhausted: (address: string) => void
 
   constructor(clock: Pick<Runtime, 'monotonicNowMs'>, onAddressExhausted: (address: string) => void) {
     this.#accounts = new TokenBuckets(clock, ACCOUNT_KIB)
     this.#addresses = new TokenBuckets(clock, ADDRESS_KIB)
     this.#reserves = new TokenBuckets(clock, RESERVE_KIB)
+    this.#windows = {
+      read: new TransferWindows(clock, WINDOWS.read),
+      free: new TransferWindows(clock, WINDOWS.free),
+      reserve: new TransferWindows(clock, WINDOWS.reserve),
+      change: new TransferWindows(clock, WINDOWS.change),
+    }
     this.#onAddressExhausted = onAddressExhausted
   }
 
@@ -93,6 +105,7 @@ export class ByteBudgets {
       const admitted: ByteBudget = {
         owner,
         admit: () => admitted,
+        mustWait: () => windows.isFull(owner),
         transfer: (transfer, deadline) =>
           this.#transfer(transfer, deadline, windows, owner, (kib) => pay(source, kib)),
         payForResponse,
@@ -102,6 +115,7 @@ export class ByteBudgets {
     return {
       owner,
       admit,
+      mustWait: () => this.#windows.read.isFull(owner),
       transfer: async (transfer, deadline) => admit('read').transfer(transfer, deadline),
       payForResponse,
     }
@@ -113,6 +127,7 @@ export class ByteBudgets {
     const free: ByteBudget = {
       owner,
       admit: () => free,
+      mustWait: () => this.#windows.free.isFull(owner),
       transfer: ({ call, expectedBytes }, deadline) =>
         this.#windows.free.run(owner, expectedBytes, deadline, call),
       payForResponse() {},

@@ -1,5 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { ACCOUNT_KIB, WINDOW_BYTES } from '#src/backend/auth/byte-budgets.ts'
+import { ACCOUNT_KIB, WINDOWS } from '#src/backend/auth/byte-budgets.ts'
 import { FREE_FIRST_VIEWS } from '#src/backend/auth/rate-limiter.ts'
 import { MAX_RULES_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
@@ -168,7 +168,13 @@ describe('the byte budget of an account', () => {
       .mockResolvedValueOnce(false)
       .mockResolvedValueOnce(false)
     const transfer = jest.fn(({ call }: Transfer<unknown>) => call())
-    const budget = { owner: 'alice', admit: () => budget, transfer, payForResponse() {} } as ByteBudget
+    const budget = {
+      owner: 'alice',
+      mustWait: () => false,
+      admit: () => budget,
+      transfer,
+      payForResponse() {},
+    } as ByteBudget
 
     const move = { userId: 'alice', moveJson: '"grow"', stateVersion: 0 }
     const applied = server.appDeps.matches.move(id, move, {
@@ -178,6 +184,32 @@ describe('the byte budget of an account', () => {
     await applied
     expect(write.mock.calls.length).toBeGreaterThanOrEqual(3)
     expect(transfer).toHaveBeenCalledTimes(1)
+  })
+
+  it('[LOAD-1919] keeps a move out of the full window of an opponent who shares its round', async () => {
+    const server = meteredServer()
+    const id = await server.startLobby('live', 'alice', 'bob')
+    const move = (userId: string, isFull: boolean) => {
+      const budget: ByteBudget = {
+        owner: userId,
+        admit: () => budget,
+        mustWait: () => isFull,
+        transfer: ({ call }) => (isFull ? new Promise(() => {}) : call()),
+        payForResponse() {},
+      }
+      const deadline = server.runtime.deadline(5_000, { budget })
+      const applied = server.appDeps.matches.move(
+        id,
+        { userId, moveJson: '"small"', stateVersion: 1 },
+        { deadline },
+      )
+      return applied.then(() => 'applied', String)
+    }
+
+    // Bob's first move holds up the queue, so his second one and Alice's start together.
+    const outcomes = [move('bob', true), move('bob', true), move('alice', false)]
+    await server.advance(6_000)
+    expect(await outcomes.at(-1)).toBe('applied')
   })
 
   it('[LOAD-1914] pays for the first views of sockets that open in quick succession', async () => {
@@ -224,7 +256,7 @@ describe('the byte budget of an address', () => {
       return new Promise(() => {})
     }
     for (const userId of userIds) await server.connect(userId, new Client(), guestToken(userId))
-    expect(matchReads).toBe(WINDOW_BYTES.free / MAX_RULES_STATE_BYTES)
+    expect(matchReads).toBe(WINDOWS.free.maxBytes / MAX_RULES_STATE_BYTES)
   })
 
   it('[LOAD-1918] is not used up by lists of small matches that wait for a slow store', async () => {

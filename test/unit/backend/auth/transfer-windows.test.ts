@@ -5,9 +5,9 @@ import { manualRuntime } from '#support/manual-runtime.ts'
 const WINDOW_BYTES = 1_000
 const CALL_MS = 150
 
-function setUp() {
+function setUp(maxWaitMs = Infinity) {
   const { runtime, advance } = manualRuntime()
-  const windows = new TransferWindows(WINDOW_BYTES)
+  const windows = new TransferWindows(runtime, { maxBytes: WINDOW_BYTES, maxWaitMs })
   const started: string[] = []
   const run = (key: string, name: string, timeoutMs = 5_000) =>
     windows.run(
@@ -43,4 +43,15 @@ it('never sends a call whose deadline passes while it waits', async () => {
   await advance(2 * CALL_MS)
   expect(await outcome).toMatchObject({ code: 'overloaded' })
   expect(started).toEqual(['a1', 'a2', 'a3'])
+})
+
+it('[LOAD-1919] rejects a call that has waited for too long', async () => {
+  const { advance, started, run } = setUp(1.5 * CALL_MS)
+  const outcomes = ['a1', 'a2', 'a3', 'a4', 'a5'].map((name) =>
+    run('a', name).catch((error: unknown) => error),
+  )
+
+  await advance(3 * CALL_MS)
+  expect(await outcomes.at(-1)).toMatchObject({ code: 'overloaded' })
+  expect(started).toEqual(['a1', 'a2', 'a3', 'a4'])
 })
