@@ -248,7 +248,7 @@ describe('the byte budget of an address', () => {
     for (const userId of userIds) await server.startLobby('live', userId)
     await server.advance(60_000)
 
-    const read = server.store.read
+    const read = server.store.read.bind(server.store)
     let matchReads = 0
     server.store.read = (table, ...rest) => {
       if (table !== 'matches') return read(table, ...rest)
@@ -264,7 +264,7 @@ describe('the byte budget of an address', () => {
     const userIds = Array.from({ length: 50 }, (_, index) => `guest-${index}`)
     for (const userId of userIds)
       for (let count = 0; count < 10; count++) await server.startLobby('daily', userId)
-    const read = server.store.read
+    const read = server.store.read.bind(server.store)
     server.store.read = (...args) => server.runtime.sleep(150).then(() => read(...args))
 
     const lists = []
