@@ -8,13 +8,18 @@ import { runJob } from '../../../bench/overload/job.ts'
  * turns of the event loop, takes longer than the usual time limit of an attempt.
  */
 const BLOCK_MS = 1_500
+/**
+ * A server sends `busy` only if it has at least 50 sockets. Without it, whether a client opens a spare socket depends on how
+ * its pings happen to line up with the slow turns.
+ */
+const PLAYERS = 60
 
 itNeeding('Linux')(
   '[LOAD-1710] players wait for a saturated server without adding work, and lose no turn and no move',
   async () => {
     const result = await runJob({
       setup: 'embedded',
-      players: 40,
+      players: PLAYERS,
       turnMs: 20_000,
       cause: { kind: 'slow-loop', blockMs: BLOCK_MS },
       warmUpMs: 3_000,
@@ -27,7 +32,7 @@ itNeeding('Linux')(
     expect(result.movesPerSecond).toBeGreaterThan(0)
 
     expect(result).toMatchObject({ lostTurns: 0, lostMoves: 0, repeatedMoves: 0, errors: [] })
-    expect(result.trafficPerPlayer.connections).toBeLessThanOrEqual(0.5)
+    expect(result.trafficPerPlayer.connections).toBeLessThanOrEqual(0.25)
     expect(result.trafficPerPlayer.httpMoves).toBeLessThanOrEqual(0.5)
     expect(result.recoverySeconds).toBeLessThan(Infinity)
   },
