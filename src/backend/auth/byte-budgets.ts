@@ -33,14 +33,19 @@ export const RESERVE_KIB: BucketLimits = { burstUnits: 96, msPerUnit: 1_000 / 32
  * wait there, and use up that turn. The client sends a rejected move again, with a later arrival time.
  */
 const MAX_CHANGE_WAIT_MS = 1_500
+/**
+ * A read that starts just before its deadline times out at once, and leaves the window while the store is still sending its
+ * row. If every read waited for that long, the window would limit nothing.
+ */
+const MAX_READ_WAIT_MS = 2_500
 
 /**
  * Each kind of call has its own window, so that a move never waits behind the reads from its address. Ordinary moves use the
  * reserve. The changes beyond it get a small window, because a write costs Cassandra several times as much as a read.
  */
 export const WINDOWS = {
-  read: { maxBytes: 2_048 * KIB, maxWaitMs: Infinity },
-  free: { maxBytes: 2_048 * KIB, maxWaitMs: Infinity },
+  read: { maxBytes: 1_024 * KIB, maxWaitMs: MAX_READ_WAIT_MS },
+  free: { maxBytes: 2_048 * KIB, maxWaitMs: MAX_READ_WAIT_MS },
   reserve: { maxBytes: 2_048 * KIB, maxWaitMs: MAX_CHANGE_WAIT_MS },
   change: { maxBytes: 256 * KIB, maxWaitMs: MAX_CHANGE_WAIT_MS },
 }
