@@ -11,7 +11,7 @@ const { engines }: { engines: { node: string } } = JSON.parse(readProjectFile('p
 
 /** The slow tests of the simulator, which run many seeds. */
 const CAMPAIGNS = [
-  'cluster/(chaos|found-by-seeds)\\.',
+  'cluster/chaos/',
   'epidemic/(any-options|classic|convergence|dedup|faults|messages|strategies)\\.',
 ].map((pattern) => `test/unit/lab/simulator/${pattern}`)
 

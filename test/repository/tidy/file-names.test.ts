@@ -1,5 +1,7 @@
+import { existsSync } from 'node:fs'
+import { join, posix } from 'node:path'
 import { expect, it } from '@jest/globals'
-import { readProject } from '#support/project-files.ts'
+import { readProject, ROOT } from '#support/project-files.ts'
 
 /** A folder can also be named after a minor version. */
 const KEBAB_CASE = /^[\w/-]*\/(\d+\.\d+\/)?[a-z0-9]+(-[a-z0-9]+)*(\.[a-z]+)+$/
@@ -12,4 +14,11 @@ it('names files in kebab-case', () => {
 it('keeps every test in a folder that names its kind or tier', () => {
   const folders = new Set([...readProject('test/**/*.ts').keys()].map((path) => path.split('/')[1]))
   expect([...folders]).toEqual(['deep', 'full', 'integration', 'repository', 'simulation', 'support', 'unit'])
+})
+
+it('keeps every unit test in a folder that mirrors one in src or web', () => {
+  const mirroredFolder = (path: string) =>
+    posix.dirname(path).replace('test/unit', path.startsWith('test/unit/web/') ? '.' : 'src')
+  const paths = [...readProject('test/unit/**/*.test.ts').keys()]
+  expect(paths.filter((path) => !existsSync(join(ROOT, mirroredFolder(path))))).toEqual([])
 })

@@ -3,7 +3,7 @@ import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
 import { type GuestOptions, loginAsGuest } from '#src/client/index.ts'
-import { guestServer, KEY, OTHER_KEY } from '../backend/api/guest-fixture.ts'
+import { guestServer, KEY, OTHER_KEY } from '../backend/api/routes/guest-fixture.ts'
 import { eventually } from '#support/eventually.ts'
 
 const DEAD_URL = 'http://127.0.0.1:1'

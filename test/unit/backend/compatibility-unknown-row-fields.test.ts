@@ -6,7 +6,7 @@ import { manualRuntime } from '#support/manual-runtime.ts'
 import { memoryMatchStore, testQueues } from '#support/memory-matches.ts'
 import * as secretRules from '#support/secret-rules.ts'
 import { OPERATOR, playerToken } from '#support/backend/match-fixture.ts'
-import { dailyQueue, turnRules } from '../backend/matches/async/fixture.ts'
+import { dailyQueue, turnRules } from './matches/async/fixture.ts'
 import { olderServer } from './older-server.ts'
 
 /** The flows must write to at least these tables. Any other table that they write to gets the same checks. */

@@ -3,7 +3,7 @@ import type { MatchStore, MatchTable } from '#src/backend/matches/ports.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { memoryMatchStore } from '#support/memory-matches.ts'
 import { ALICE, BOB, OPERATOR } from '#support/backend/match-fixture.ts'
-import { asyncCluster, MINUTE_MS, seated } from '../backend/matches/async/fixture.ts'
+import { asyncCluster, MINUTE_MS, seated } from './matches/async/fixture.ts'
 import { olderServer } from './older-server.ts'
 
 const deadline = manualRuntime().runtime.deadline(1_000)

@@ -4,8 +4,8 @@ import { logPageResponse, matchListResponse, matchResponse } from '#src/backend/
 import { directRules } from '#support/direct-rules.ts'
 import { testQueues } from '#support/memory-matches.ts'
 import { requestContext } from '#support/request-context.ts'
-import { entryOf, LOG_RULES } from '../matches/log/fixture.ts'
-import { times } from '../matches/writes/slow-store.ts'
+import { entryOf, LOG_RULES } from '../../matches/log/fixture.ts'
+import { times } from '../../matches/writes/slow-store.ts'
 import {
   ALICE,
   BOB,

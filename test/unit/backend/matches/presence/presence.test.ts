@@ -5,7 +5,7 @@ import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import { OverloadedError } from '#src/base/errors.ts'
 import { directRules } from '#support/direct-rules.ts'
 import { ALLOCATOR } from '#support/backend/match-cluster.ts'
-import { connectedMatch, presenceCluster, RULES } from './presence-fixture.ts'
+import { connectedMatch, presenceCluster, RULES } from './fixture.ts'
 
 const unavailable = () => Promise.reject(new StoreUnavailableError('the store is down'))
 

@@ -6,13 +6,13 @@ import { findPreset, presetOptions } from '#src/lab/maelstrom/bench/presets/pres
 import type { FinishedRun } from '#src/lab/maelstrom/bench/report/evaluate-run.ts'
 import type { NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
 import { findVariant } from '#src/lab/maelstrom/workloads/workloads.ts'
-import { counterNode } from './nodes/counter-nodes.ts'
-import { echo, silent, uniqueIds } from './nodes/id-nodes.ts'
-import { kafkaNode } from './nodes/kafka-nodes.ts'
-import { broadcastNode } from './nodes/set-nodes.ts'
-import { smallNode } from './nodes/small-node.ts'
-import { txnNode } from './nodes/txn-nodes.ts'
-import { runSmall } from './run-small.ts'
+import { counterNode } from '../nodes/counter-nodes.ts'
+import { echo, silent, uniqueIds } from '../nodes/id-nodes.ts'
+import { kafkaNode } from '../nodes/kafka-nodes.ts'
+import { broadcastNode } from '../nodes/set-nodes.ts'
+import { smallNode } from '../nodes/small-node.ts'
+import { txnNode } from '../nodes/txn-nodes.ts'
+import { runSmall } from '../run-small.ts'
 
 const hashRun = ({ record }: FinishedRun) =>
   createHash('sha256')

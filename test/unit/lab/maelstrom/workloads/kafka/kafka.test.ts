@@ -3,7 +3,7 @@ import type { NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
 import { InterleavedLog } from '#src/lab/maelstrom/workloads/kafka/interleaved.ts'
 import { kafkas } from '#src/lab/maelstrom/workloads/kafka/variants.ts'
 import { type KafkaFigures, runKafka } from './kafka-run.ts'
-import { StoredKeys } from './stored-keys.ts'
+import { StoredKeys } from '../stored-keys.ts'
 import { VirtualNetwork } from '#support/maelstrom/virtual-network.ts'
 
 const each = Object.entries(kafkas).map(

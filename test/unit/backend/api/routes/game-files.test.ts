@@ -6,7 +6,7 @@ import request from 'supertest'
 import { createApp } from '#src/backend/app.ts'
 import { RequestRejectedError } from '#src/platform/http/problems.ts'
 import { newMain } from '#support/backend/composed-main.ts'
-import { findProblems, loaded } from '../config/support.ts'
+import { findProblems, loaded } from '../../config/support.ts'
 import { get } from '#support/backend/api-fixture.ts'
 
 const project = mkdtempSync(join(tmpdir(), 'gamemesh-game-'))

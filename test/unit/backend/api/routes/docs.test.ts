@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
 import { fixture, get } from '#support/backend/api-fixture.ts'
-import { expectSelfContained } from './pages.ts'
+import { expectSelfContained } from '../pages.ts'
 
 const { app } = fixture()
 

@@ -2,8 +2,8 @@ import { describe, expect, it, jest } from '@jest/globals'
 import { OverloadedError } from '#src/base/errors.ts'
 import { directRules } from '#support/direct-rules.ts'
 import { createCluster } from '#support/backend/match-cluster.ts'
-import { connectedMatch, RULES, TURN_MS } from './presence-fixture.ts'
-import { codesOf, slowStore, times } from './writes/slow-store.ts'
+import { connectedMatch, RULES, TURN_MS } from '../presence/fixture.ts'
+import { codesOf, slowStore, times } from '../writes/slow-store.ts'
 
 /** Ann's socket is on the main server and bob's on the regional server. The turn ends in `remainingMs`. */
 async function beforeDeadline(remainingMs: number) {

@@ -3,7 +3,7 @@ import type { Rules } from '#src/backend/index.ts'
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import * as clockRules from '#support/clock-rules.ts'
 import { directRules } from '#support/direct-rules.ts'
-import { type DeployedServer, Deployment } from './deployment.ts'
+import { type DeployedServer, Deployment } from '../deployment.ts'
 
 const MINUTE_MS = 60_000
 const { CLOCK_MS } = clockRules

@@ -3,7 +3,7 @@ import { createCluster } from '#support/backend/match-cluster.ts'
 import { directRules } from '#support/direct-rules.ts'
 import * as sizedRules from '#support/sized-rules.ts'
 import { type Sizes, stringOfBytes } from '#support/sized-rules.ts'
-import { type DeployedServer, Deployment } from './deployment.ts'
+import { type DeployedServer, Deployment } from '../deployment.ts'
 
 const KIB = 1024
 const RULES_FAILED = { code: 'rules_failed' }

@@ -8,7 +8,7 @@ import {
   readSlowness,
   readStops,
 } from '#src/lab/simulator/world/schedule.ts'
-import { QUIET, run, eventKinds, watched } from './watched-run.ts'
+import { QUIET, run, eventKinds, watched } from '../watched-run.ts'
 
 const LOSSY = { ...NO_DELAY, fastestMs: 1, slowestMs: 40, lossShare: 0.05, heldUpShare: 0.05, heldUpMs: 300 }
 

@@ -5,7 +5,7 @@ import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import { within } from '#src/base/runtime-port.ts'
 import { directRules } from '#support/direct-rules.ts'
-import { presenceCluster } from './presence-fixture.ts'
+import { presenceCluster } from '../presence/fixture.ts'
 
 const MAX_LATE_MS = 30_000
 

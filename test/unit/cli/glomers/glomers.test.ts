@@ -12,8 +12,8 @@ import { runPage } from '#src/lab/maelstrom/bench/report/run-page.ts'
 import { formatRun } from '#src/lab/maelstrom/bench/report/run-text.ts'
 import { storeRun } from '#src/lab/maelstrom/bench/report/store-run.ts'
 import { loadPageRenderer } from '#src/platform/http/web-files.ts'
-import { broadcastNode } from './nodes/set-nodes.ts'
-import { runSmall } from './run-small.ts'
+import { broadcastNode } from '../../lab/maelstrom/bench/nodes/set-nodes.ts'
+import { runSmall } from '../../lab/maelstrom/bench/run-small.ts'
 
 const run = (...args: string[]) => {
   const command = readGlomersCommand(args)

@@ -1,5 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { connectedMatch, TURN_MS } from './presence-fixture.ts'
+import { connectedMatch, TURN_MS } from '../presence/fixture.ts'
 
 describe("the match clock when a member's server fails", () => {
   it.each([500, 3_000, 12_000])(

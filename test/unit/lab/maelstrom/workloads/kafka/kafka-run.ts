@@ -1,6 +1,6 @@
 import { integerBelow } from '#src/base/rng.ts'
 import type { NodeProgram } from '#src/lab/maelstrom/node/node-port.ts'
-import { StoredKeys } from './stored-keys.ts'
+import { StoredKeys } from '../stored-keys.ts'
 import { type NetworkOptions, VirtualNetwork } from '#support/maelstrom/virtual-network.ts'
 
 type Polled = Readonly<Record<string, ReadonlyArray<readonly [offset: number, message: number]>>>

@@ -4,7 +4,7 @@ import { NO_DEMO } from '#src/backend/startup/supervisor-link.ts'
 import { newMain } from '#support/backend/composed-main.ts'
 import { Client } from '#support/backend/feeds-fixture.ts'
 import { get, post, upgrade } from '#support/backend/api-fixture.ts'
-import { expectSelfContained } from './pages.ts'
+import { expectSelfContained } from '../pages.ts'
 
 describe('the console pages', () => {
   it.each(['/', '/lab', '/cards'])(

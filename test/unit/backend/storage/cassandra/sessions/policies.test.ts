@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError } from '#src/backend/sessions/errors.ts'
 import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
 import { EMPTY_SLOT, INSERT_TIMESTAMP_US } from '#src/backend/storage/cassandra/sessions/table-port.ts'
-import { START_MS, createRepository, settingsOf } from '../sessions/repository-fixture.ts'
+import { START_MS, createRepository, settingsOf } from './repository-fixture.ts'
 
 describe('the reject policy', () => {
   it('does not report a start request as conflicting with itself after a lost response', async () => {
