@@ -19,8 +19,6 @@ const ENTRIES: readonly RegExp[] = [
   /^src\/backend\/rules-vm\/worker-thread\.ts$/,
   // The Vite plugin, and the file that it loads into the server's process.
   /^src\/vite\/(index|preload)\.ts$/,
-  // For the pages in `web`.
-  /^src\/lab\/simulator\/page\//,
   // For benchmarks and tests.
   /^src\/lab\/simulator\/cluster\//,
 ]

@@ -7,7 +7,6 @@ import { listRules } from './table-port/lists.ts'
 import { plainWriteRules } from './table-port/plain-writes.ts'
 import type { Tables, TablesUnderTest } from './table-port/tables.ts'
 
-/** Generous, because the same suite runs on a cold Cassandra. */
 const STARTED_AT_MS = Date.UTC(2026, 2, 4, 5, 6, 7, 89)
 
 export function tablePortContract(name: string, open: () => Promise<TablesUnderTest>): void {
