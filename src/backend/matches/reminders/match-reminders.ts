@@ -1,3 +1,21 @@
+// Suppose that server A stores Ann's winning move, and crashes before it sends the result to the studio's webhook. The
+// match has ended, so no server has a reason to read it again, and the result would be lost. A therefore stores a
+// reminder first, and writes the match only afterward. `reminder-sweep.ts` later finds the reminder on any server, and
+// `reminder-handler.ts` does whatever the match has due. If A crashes between the two writes, the reminder is merely
+// unnecessary.
+//
+// A's write of the match could also be so slow that it lands after the sweep has handled the reminder and found nothing
+// to do. The reminder therefore names the version that the write will create. If the handler finds an older row, it
+// rewrites that row, so that the slow write conflicts. This is called fencing the write.
+//
+// A timer changes with almost every move, and a reminder for each would double the writes. Timers therefore have
+// cheaper rules:
+//
+// - In a live match, the servers that follow the match fire the timer from memory. A server that has followed or
+//   written the match stores a reminder once no member follows the match there, unless all members are connected to
+//   other servers (see `handOver`).
+// - A running asynchronous match always has a reminder, whose time is in the row as `remindAtMs`. A move that postpones
+//   the deadline keeps that reminder (see `needsRewrite`).
 import { OverloadedError } from '../../../base/errors.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
@@ -16,8 +34,9 @@ import type { ReminderWriter } from './reminder-writer.ts'
 import { addReminder, MIN_AHEAD_MS, type Reminder, type TopicKind, topicName } from './reminders.ts'
 
 /**
- * The members' servers take over a task, so its reminder is needed only if they fail and no member returns. With this delay,
- * all of a match's tasks in a minute share one reminder, and a task still resumes within 90 seconds.
+ * If a task's runner fails while all members are connected, their servers take the task over. Its reminder is needed
+ * only if those servers fail too and no member returns, so it can be this much later. With this delay, all of a match's
+ * tasks in a minute share one reminder, and a task still resumes within 90 seconds.
  */
 const ATTENDED_TASK_DELAY_MS = 25_000
 
@@ -33,12 +52,7 @@ export interface MatchRemindersDeps {
   readonly runtime: Runtime
 }
 
-/**
- * Turns a match's schedule into stored reminders, which `reminder-handler.ts` serves.
- *
- * A reminder is stored before the write that needs it, so that no crash can lose the work. The exception is a live
- * match's timer, which changes with every move. The last server to write the match either follows it or hands it over.
- */
+/** Turns a match's schedule into stored reminders. */
 export class MatchReminders {
   readonly #deps: MatchRemindersDeps
 
@@ -64,14 +78,17 @@ export class MatchReminders {
         next = { ...next, remindAtMs }
         remind('deadlines', remindAtMs)
       }
-      // The check copies the offer to the ended match, in case this server crashes before it has done so.
+      // After this write to a rematch's lobby, this server copies the offer to the ended match, where the other players
+      // see it. If the server crashes first, the reminder's handler does that.
       if (previous && next.status === 'lobby' && next.lobby.rematch) remind('deadlines', soonMs)
     } else if (isRunningWithRules(next) && next.task?.run && next.task !== pendingTask(previous)) {
       writes.push(this.#remindOfTask(next, deadline))
     }
 
     if (this.isTurnOpenedBy(next, version)) remind('webhooks', soonMs)
-    // A reminder that is too early is renewed when it is due, so only an earlier result needs a new one.
+    // A live match gets a reminder for its result in advance, for the time at which it expires. If Ann wins before
+    // then, the result is due earlier, and needs a new reminder. If a pause postpones the expiry, the old reminder is
+    // enough, because its handler stores the next one.
     const resultAtMs = this.#resultDueAtMs(next)
     if (resultAtMs < this.#resultDueAtMs(previous))
       remind('webhooks', Math.max(resultAtMs + MIN_AHEAD_MS, soonMs), isUndelivered(next) ? version : 0)
@@ -87,8 +104,11 @@ export class MatchReminders {
   }
 
   /**
-   * An asynchronous match's row names its pending reminder, so only a write can renew that. A move usually postpones the
-   * deadline, and then needs no reminder, because the pending one is renewed when it is due.
+   * Returns true if an asynchronous match needs a new reminder, because its current one has passed or is later than its
+   * next deadline. The row records that reminder's time, so the row must be rewritten too.
+   *
+   * Suppose that the reminder is for Bob's deadline on Tuesday, and that his move on Monday gives Ann until Wednesday.
+   * That move stores no reminder. On Tuesday, the handler finds nothing due, and stores one for Wednesday.
    */
   needsRewrite(match: Match): boolean {
     if (!match.isAsync || !isRunningWithRules(match)) return false
@@ -109,7 +129,9 @@ export class MatchReminders {
   async renewDeadlines(match: Match, deadline: Deadline): Promise<void> {
     const reminder = this.#liveReminder(match)
     if (reminder) await this.#deps.writer.write(reminder, deadline)
-    // The result's own reminder is lost if its writer's clock was far behind. A live match still has one for its expiry.
+    // If the server that ended the match had a clock that was far behind, it stored the result's reminder behind the
+    // sweep's cursor, where it is never found. This stores another. A live match does not need that, because it still
+    // has the reminder for its expiry.
     if (match.isAsync && isUndelivered(match)) await this.renewWebhook(match, 0, deadline)
   }
 
@@ -144,7 +166,10 @@ export class MatchReminders {
     return writer.write(reminderOf(match, 'deadlines', dueAtMs, 0), deadline)
   }
 
-  /** While every member is connected, only a task needs a reminder, because a disconnect is a write. */
+  /**
+   * While every member is connected, their servers fire the timer, so only a task needs a reminder. If a member
+   * disconnects later, a server writes that to the row, and then either follows the match or hands it over.
+   */
   #liveReminder(match: Match): Reminder | undefined {
     if (match.isAsync || !isRunningWithRules(match)) return undefined
 
@@ -153,7 +178,11 @@ export class MatchReminders {
     return dueAtMs < Infinity ? reminderOf(match, 'deadlines', Math.min(dueAtMs, expiry), 0) : undefined
   }
 
-  /** Whoever reads a live match next can expire it, so only its result needs a reminder for the expiry. */
+  /**
+   * Returns when the result must be sent, or Infinity if that needs no reminder yet. An abandoned live match normally
+   * expires only when something reads it. If the studio is waiting for its result, a reminder must cause that read, so
+   * the result counts as due at the expiry. An asynchronous match's reminder for deadlines already covers its expiry.
+   */
   #resultDueAtMs(match: Match | undefined): number {
     if (match?.webhook !== 'pending') return Infinity
 
@@ -171,7 +200,11 @@ export class MatchReminders {
       throw new OverloadedError('the store took too long to save a reminder')
   }
 
-  /** A studio can add a webhook while its matches are running. A server that lacks it must not cancel the delivery. */
+  /**
+   * An asynchronous match lasts for weeks, so a studio can add a webhook while it is running. The match then gets the
+   * webhook with its next write. This never removes one, because a server with the old queue file would cancel the
+   * delivery during a rollout.
+   */
   #withCurrentWebhook(match: Match): Match {
     const hasWebhook = this.#deps.queues.get(match.queue)?.webhook !== undefined
     return hasWebhook && match.status !== 'lobby' && hasStarted(match)
@@ -179,7 +212,7 @@ export class MatchReminders {
       : match
   }
 
-  /** A paused match records no disconnects, so its members may only appear to be connected. */
+  /** A match that is paused for a failed timer records no disconnects, so its members may only seem connected. */
   #isAttended(match: RulesMatch): boolean {
     return !match.timerFailure && currentMembers(match).every((member) => this.#isConnected(member))
   }
