@@ -5,7 +5,8 @@
 // that is larger. An operation can start while the budget is above zero, and may overdraw it. Each call pays its expected
 // size first, because a thousand calls could otherwise start before the size of the first row is known.
 //
-// What the server reads or sends on its own is free, such as an opponent's move, so nobody can spend another account's budget.
+// What the server reads or sends on its own is free, such as the view that Ann receives after Bob's move. Ann's account
+// pays only for what she has requested, so Bob cannot use up its budget by making moves.
 import type { ByteBudget, Transfer, TransferDeadline } from '../../base/byte-budget.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { type BucketLimits, TokenBuckets } from '../../base/token-buckets.ts'
