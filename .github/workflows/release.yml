@@ -1,4 +1,4 @@
-# A version tag publishes a release. A manual run is a dry run, which skips the last two jobs. See RELEASING.md.
+# A version tag publishes a release. A manual run is a dry run, which skips the last three jobs. See RELEASING.md.
 name: Release
 
 on:
@@ -36,13 +36,28 @@ jobs:
           TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
       - run: npm run pack -- --release
       - run: node scripts/release/main.ts packages packages-out
-      - run: node scripts/release/main.ts image "$IMAGE"
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: packages
           path: packages-out/*.tgz
           if-no-files-found: error
           overwrite: true
+
+  dry-run-image:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 26
+      - run: node scripts/release/main.ts image "$IMAGE"
 
   gate:
     needs: dry-run
@@ -63,7 +78,7 @@ jobs:
 
   publish-packages:
     if: github.event_name == 'push'
-    needs: [gate, upgrade]
+    needs: [dry-run-image, gate, upgrade]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -91,7 +106,11 @@ jobs:
   publish-image:
     if: github.event_name == 'push'
     needs: publish-packages
-    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     permissions:
       contents: read
@@ -107,3 +126,24 @@ jobs:
         env:
           TOKEN: ${{ github.token }}
       - run: node scripts/release/main.ts image "$IMAGE" --publish
+
+  # Publishes the tags that users pull, which point to the images of both platforms.
+  publish-manifest:
+    if: github.event_name == 'push'
+    needs: publish-image
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 26
+      - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+        env:
+          TOKEN: ${{ github.token }}
+      - run: node scripts/release/main.ts manifest "$IMAGE" --publish

@@ -3,13 +3,14 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { errorMessage } from '../../src/base/errors.ts'
 import { checkFixtures } from './fixtures.ts'
-import { releaseImage } from './image.ts'
+import { releaseImage, releaseManifest } from './image.ts'
 import { checkInstructions, syncInstructions } from './instructions.ts'
 import { releasePackages } from './packages.ts'
 import { checkTag, readVersion, syncVersion } from './version.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const USAGE = 'expected "sync", "check [TAG]", "packages FOLDER [--publish]" or "image NAME [--publish]"'
+const USAGE =
+  'expected "sync", "check [TAG]", "packages FOLDER [--publish]", "image NAME [--publish]" or "manifest NAME [--publish]"'
 
 function main(): void {
   const { values, positionals } = parseArgs({
@@ -34,6 +35,7 @@ function main(): void {
     console.log(`All packages have version ${release.version}.`)
   } else if (step === 'packages' && argument) releasePackages(release, argument)
   else if (step === 'image' && argument) releaseImage(release, argument)
+  else if (step === 'manifest' && argument) releaseManifest(release, argument)
   else throw new Error(USAGE)
 }
 

@@ -4,6 +4,7 @@ import { readProjectFile } from '#support/project-files.ts'
 
 interface Job {
   readonly needs?: string | readonly string[]
+  readonly strategy?: { readonly matrix: { readonly os?: readonly string[] } }
   readonly steps?: readonly { readonly run?: string; readonly with?: object }[]
 }
 
@@ -24,7 +25,14 @@ it('[UPG-186] every job that publishes waits for the rolling upgrade', () => {
       .some((job) => runs(job, 'test:full -- rolling-upgrade') || waitsForUpgrade(job))
 
   const publishers = Object.values(jobs).filter((job) => runs(job, '--publish'))
-  expect(publishers.map(waitsForUpgrade)).toEqual([true, true])
+  expect(publishers.map(waitsForUpgrade)).toEqual([true, true, true])
+})
+
+it('[PACK-843] builds the image on both platforms, in the dry run and for the release', () => {
+  const builders = Object.values(readJobs('release.yml')).filter((job) => runs(job, 'main.ts image'))
+
+  const runners = ['ubuntu-24.04', 'ubuntu-24.04-arm']
+  expect(builders.map(({ strategy }) => strategy?.matrix.os)).toEqual([runners, runners])
 })
 
 it.each(['release.yml', 'ci.yml'])('[UPG-186] %s fetches the tags for the rolling upgrade', (workflow) => {
