@@ -20,7 +20,10 @@ let runFolder: string | undefined
 export default function globalSetup(): string {
   if (runFolder !== undefined) return runFolder
   // End-to-end tests run `dist`, which may be out of date if Jest was not started by an npm script.
-  execFileSync(process.execPath, [join(ROOT, 'scripts/setup.js'), '--to-run'], { stdio: 'inherit' })
+  // Unit tests run the sources, so `npm run test:watch` does not wait for a build after every save.
+  if (process.env['npm_lifecycle_event'] !== 'test:watch') {
+    execFileSync(process.execPath, [join(ROOT, 'scripts/setup.js'), '--to-run'], { stdio: 'inherit' })
+  }
   // The compile cache halves the startup time of the many processes that tests spawn.
   process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/gamemesh/compiled')
   // Error messages contain real paths, but the temporary folder is behind a symlink on macOS, and can have a short name
