@@ -70,7 +70,7 @@ const storedLease = z.object({
   outages: outageList.exactOptional(),
   /** Present if the server has recently shed moves or other high-priority calls, or is busy with returning players. */
   isShedding: z.literal(true).exactOptional(),
-  /** True if the server is healthy, has recently had no trouble with the store, and accepts sessions. */
+  /** True if the server could take over an unhealthy server's players. See `ServerHealth.isReliable`. */
   isReliable: z.boolean().exactOptional(),
   /** True if another server has recently responded to it in the mesh. */
   isInMesh: z.boolean().exactOptional(),
@@ -80,7 +80,7 @@ const storedLease = z.object({
   clockSkewMs: z.number().exactOptional(),
   /** The same for the time that the server uses. Absent unless the store or another server has confirmed that time. */
   timeSkewMs: z.number().exactOptional(),
-  /** How late the server can expire data, because the cluster's time has jumped. Negative after a jump back. */
+  /** How late the server can expire data after a jump of the cluster's time. The sign is the jump's direction. */
   clockUncertaintyMs: z.number().exactOptional(),
 })
 

@@ -11,7 +11,7 @@ import {
   toRemovedRow,
   type ServerLease,
 } from '../discovery/server-registry.ts'
-import { type PeerLeases, STOPPED_AFTER_RENEWALS } from '../health/peer-leases.ts'
+import { type PeerLeases, STALE_AFTER_RENEWALS, STOPPED_AFTER_RENEWALS } from '../health/peer-leases.ts'
 
 /** How long a registry snapshot stays valid. This is long enough to tolerate a few failed reads. */
 const SNAPSHOT_TTL_MS = 15_000
@@ -20,11 +20,10 @@ const SNAPSHOT_TTL_MS = 15_000
  * expires before the mesh would declare a member dead.
  */
 const MESH_SILENCE_MS = 2_000
-/** A peer's lease is stale if it stays unchanged during this many renewals of this server's own lease. */
-const STALE_AFTER_RENEWALS = 3
 /** After this long without a successful registry read, this server assumes that its site may be partitioned. */
 const STORE_SILENCE_MS = 5_000
 
+/** One read of the registry, without the leases of unhealthy servers. */
 interface Snapshot {
   readonly content: RegistryContent
   readonly localLease: ServerLease
@@ -32,10 +31,23 @@ interface Snapshot {
 }
 
 /**
- * Determines which regions are draining or unavailable, and how long each outage has lasted.
+ * Determines which regions are unavailable, and which of the running servers does each background duty.
  *
- * A server reports outages only while it can read its own lease in the registry. Without this rule, a server would
- * report healthy regions as unavailable right after startup, or whenever it cannot reach the store.
+ * Players leave an unavailable region, so a false alarm is expensive. But silence is ambiguous. When `main` hears
+ * nothing from `eu`, either `eu` has crashed, or `main` itself is cut off. So `main` believes the mesh only while some
+ * other member responds to it, and believes the leases only while it can renew and read its own:
+ *
+ * - `eu` crashes or freezes, and `us` still responds to `main`. The mesh declares `eu` dead, which makes it unavailable
+ *   within about 5 s. The same happens if `eu` loses only the mesh, although it still renews its lease.
+ * - `eu` crashes, and `main` has no other peer. `main` now gets no mesh responses at all, so it waits until the lease
+ *   of `eu` is stale, which takes 6 to 8 s.
+ * - The mesh between those two servers is cut. Both keep renewing their leases, so both regions stay available.
+ * - `eu` loses only the store. It is still alive in the mesh, so it stays available until it reports its problem.
+ * - `main` loses the store. No lease becomes stale, and after 15 s, `main` reports no region as unavailable at all.
+ *   Neither does a server that is unhealthy, or that has not read the registry yet.
+ *
+ * A region is unavailable only if all of its servers are. In this file, an outage is a region's time without any lease.
+ * It starts later, when the last lease expires or reports a problem, and `Evacuation` acts on its duration.
  */
 export class RegionHealth {
   readonly #servers: KnownServers
@@ -55,6 +67,7 @@ export class RegionHealth {
     this.#runtime = runtime
   }
 
+  /** Records a read of the registry. It counts as a snapshot only if it contains this server's own lease. */
   recordSnapshot(content: RegistryContent, localName: string): void {
     this.#servers.drainedRegions = content.drainedRegions
     this.#lastContent = content
@@ -84,11 +97,16 @@ export class RegionHealth {
     if (this.drained.includes(region)) return true
     const { content } = snapshot
     const leases = content.servers.filter(({ descriptor }) => descriptor.region === region)
-    // If this server gets no mesh responses, detect failures from stale leases instead. A mesh node without peers can
-    // take tens of seconds to detect a crash.
+
+    // A mesh node that gets no responses suspects itself, and can list a crashed peer as alive for tens of seconds.
+    // Stale leases therefore overrule it.
     if (!this.isMeshResponsive() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
       return true
+
+    // Otherwise, one healthy member of the mesh keeps its region available, whatever its lease says.
     if (this.#servers.hasAvailable(region, hasHadLease(content, region))) return false
+
+    // The mesh shows no such member. But this server may be new or cut off, so each lease must be ruled out too.
     return leases.every((server) => this.#isServerUnavailable(server))
   }
 
@@ -265,9 +283,8 @@ export class RegionHealth {
   }
 
   /**
-   * Returns true if the server's lease is stale or the server is known to have failed. The mesh's failure reports are
-   * trusted only while this server gets mesh responses. Without responses, this server may be partitioned from a
-   * healthy member, so only the lease is reliable.
+   * Returns true if the server's lease is stale, or if the mesh credibly reports that it has failed. While this server
+   * gets no mesh responses, it may be the one that is cut off, so only the lease counts.
    */
   #isServerUnavailable(server: ServerLease): boolean {
     if (this.#isStale(server)) return true
@@ -279,9 +296,10 @@ export class RegionHealth {
   /**
    * Returns a cutoff time. If the mesh declared `server` dead before the cutoff, the declaration is ignored.
    *
-   * During a network partition, an isolated site loses access to the store and declares all other sites dead. When the
-   * partition heals, the store can recover before the mesh has corrected those false declarations. A declaration that
-   * predates the store's recovery is therefore trusted only if the server has also stopped renewing its lease.
+   * Suppose that the site of `main` and `eu` is cut off for 30 s. Both lose the store, and declare `us` dead. They
+   * still respond to each other, so their mesh seems to work. When the partition heals, the store can recover before
+   * the mesh has corrected itself, and `main` would then take the sessions of a healthy `us`. A declaration from before
+   * the store's recovery therefore counts only if the server has also stopped renewing its lease.
    */
   #trustMeshAfterMs(server: ServerLease): number {
     if (this.#peerLeases.missedRenewals(server) >= STOPPED_AFTER_RENEWALS) return Number.NEGATIVE_INFINITY

@@ -1,6 +1,9 @@
 const SUCCESSES_PER_FAILURE = 3
 
-/** Becomes high after a number of failures, and stays high until successes have made up for all of them, even if the check flaps. */
+/**
+ * Keeps a flapping link from making a server healthy and unhealthy in turn. A failure adds three points, and a success
+ * removes one. The score becomes high at the points of `maxFailures` failures, and stays high until it is back at zero.
+ */
 export class FailureScore {
   isHigh = false
   readonly #limit: number

@@ -1,18 +1,22 @@
-import { integerBelow } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import type { Mesh } from '../discovery/mesh-port.ts'
-import type { ServerDescriptor, ServerLease } from '../discovery/server-registry.ts'
+import type { ServerLease } from '../discovery/server-registry.ts'
 import { MAX_OUTAGES, type Outage } from '../outages/outages.ts'
-import { type Measurements, RECENT_MS } from './measurements.ts'
+import { RECENT_MS } from './measurements.ts'
 
-/** One missed renewal is normal, because the servers' timers drift. */
+/**
+ * A peer has stopped renewing after this many missed renewals, which is 4 to 6 s after its last one. That is enough to
+ * pause its players' matches. One missed renewal is normal, because the servers' timers drift.
+ */
 export const STOPPED_AFTER_RENEWALS = 2
+/**
+ * A lease is stale after this many missed renewals, which is 6 to 8 s after its last one. Its server then loses its
+ * background duties, and its region can become unavailable.
+ */
+export const STALE_AFTER_RENEWALS = 3
 /** About an hour. A match that nobody follows can be read long after its servers have failed. */
 const FORGET_AFTER_RENEWALS = 1_800
-/** Each check queries only a few servers, so that an outage causes few messages. */
-export const QUERIED_PEERS = 3
 
-/** What the leases have shown about one run of another server. */
+/** What the leases have shown about one run of another server. A run lasts from a server's start until it stops. */
 export interface PeerRun {
   /** The run's last lease that reported no problem. */
   lease: ServerLease
@@ -27,8 +31,8 @@ export interface PeerRun {
 }
 
 /**
- * Tracks the other servers' lease renewals, and says which of those servers are reliable. The health rule, the failover
- * of regions and the match clock all use this one record.
+ * Tracks the other servers' lease renewals. `ServerHealth`, `PeerMonitor` and `RegionHealth` all read this one record.
+ * A lease that reports a problem does not count as a renewal, so an unhealthy peer looks like one that has crashed.
  *
  * A lease's age counts in this server's own renewals, and not in seconds. Suppose that the store stalls for a minute.
  * Every lease is then a minute old, although no server has failed. But this server could not renew its lease either, so
@@ -64,18 +68,6 @@ export class PeerLeases {
     return this.#renewedLeases().some((lease) => lease.isReliable)
   }
 
-  /** Queries a few peers over the mesh, because a server that has lost the store cannot read their leases. */
-  async hasReliablePeer(mesh: Pick<Mesh, 'members' | 'queryStoreHealth'>): Promise<boolean> {
-    const peers = mesh
-      .members()
-      .filter(({ isSelf, status, descriptor }) => !isSelf && status === 'alive' && !descriptor?.problem)
-    if (peers.length === 0) return false
-
-    const first = integerBelow(this.#runtime.random('health-queries'), peers.length)
-    const queried = [...peers.slice(first), ...peers.slice(0, first)].slice(0, QUERIED_PEERS)
-    return mesh.queryStoreHealth(queried.map(({ name }) => name)).catch(() => false)
-  }
-
   hasStoppedRenewing(runId: string): boolean {
     return (this.#runs.get(runId)?.missedRenewals ?? 0) >= STOPPED_AFTER_RENEWALS
   }
@@ -86,7 +78,7 @@ export class PeerLeases {
     return run?.lease.renewedAt === lease.renewedAt ? run.missedRenewals : 0
   }
 
-  /** Records the leases of the other servers that report no problem. Call it once per renewal of this server's lease. */
+  /** Records the leases of the peers that report no problem. Call it once per renewal of this server's lease. */
   record(leases: readonly ServerLease[]): void {
     const nowMs = this.#runtime.wallNowMs()
     for (const run of this.#runs.values()) run.missedRenewals += 1
@@ -119,22 +111,6 @@ export class PeerLeases {
   #renewedLeases(): ServerLease[] {
     return [...this.#runs.values()].filter((run) => run.missedRenewals === 0).map(({ lease }) => lease)
   }
-}
-
-/**
- * A server is reliable if it could take over from an unhealthy one: it is healthy, the store has worked well for it
- * lately, and it accepts sessions. Each server decides this for itself, and reports it in its lease and over the mesh.
- */
-export function isReliable(
-  health: {
-    readonly problem: string | undefined
-    readonly measured: Pick<Measurements, 'hasStoreWorkedWell'>
-  },
-  { region = '', capacity, draining }: Partial<ServerDescriptor>,
-  drainedRegions: readonly string[],
-): boolean {
-  const acceptsSessions = capacity !== 0 && !draining && !drainedRegions.includes(region)
-  return !health.problem && health.measured.hasStoreWorkedWell && acceptsSessions
 }
 
 function runIdOf({ descriptor, name }: ServerLease): string {

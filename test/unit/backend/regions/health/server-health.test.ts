@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { ServerLease } from '#src/backend/regions/discovery/server-registry.ts'
 import { setInitialTime } from '#src/backend/regions/health/clock-check.ts'
-import { isReliable, PeerLeases } from '#src/backend/regions/health/peer-leases.ts'
+import { PeerLeases } from '#src/backend/regions/health/peer-leases.ts'
 import { ServerHealth } from '#src/backend/regions/health/server-health.ts'
 import type { PeerOutages } from '#src/backend/regions/outages/outages.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
@@ -63,14 +63,14 @@ function createCluster(nodeErrorsMs = [0]) {
     const hasReliablePeer = async () =>
       servers.some(
         (peer) =>
-          peer.health !== health && peer.simProcess.isRunning && isReliable(peer.health, DESCRIPTOR, []),
+          peer.health !== health && peer.simProcess.isRunning && peer.health.isReliable(DESCRIPTOR, []),
       )
     health.start({ hasReliablePeer, isPartitioned: async () => false }, faults)
 
     async function renewAndRead() {
       const fields = {
         ...health.clock.leaseFields,
-        isReliable: isReliable(health, DESCRIPTOR, []),
+        isReliable: health.isReliable(DESCRIPTOR, []),
         isInMesh: faults.isInMesh,
         renewedAt: runtime.wallNowMs(),
       }
