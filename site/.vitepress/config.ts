@@ -7,7 +7,7 @@ import { search } from './search.ts'
 
 const SITE = join(import.meta.dirname, '..')
 const TITLE = 'Gamemesh'
-const DESCRIPTION = 'A game backend whose matches outlast any server.'
+const DESCRIPTION = 'A backend for turn-based and party games whose matches outlast any server.'
 
 /** The address that the site is published at, such as `https://example.github.io/gamemesh`. */
 const url = process.env['SITE_URL'] ? new URL(process.env['SITE_URL']) : undefined

@@ -45,7 +45,7 @@ async function loadCommand(name: string): Promise<RunCommand | undefined> {
   return Object.hasOwn(COMMANDS, name) ? COMMANDS[name]?.() : undefined
 }
 
-const HELP = `Gamemesh places players' game sessions in the best region, and keeps them if that region fails.
+const HELP = `Gamemesh is a backend for turn-based and party games whose matches outlast any server.
 
 Usage: gamemesh <command> [flags]
 

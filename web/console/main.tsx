@@ -76,7 +76,6 @@ function App() {
         </main>
       )}
       <footer>
-        {server?.queues.includes('cards') && <a href="cards">{strings.cardsLink}</a>}
         <a href="docs">{strings.apiLink}</a>
         <a href="metrics">metrics</a>
         <a href="health">health</a>

@@ -46,18 +46,15 @@ export function Overview() {
   const rules = useRulesFailures()
   if (!clusterState) return null
   const sentence = overviewHeadline(clusterState, demoState, strings.summary)
-  const { login } = clusterState.server
+  const { login, queues } = clusterState.server
+  const hasCardGame = queues.includes('cards')
   const hasStrandedSessions = Boolean(totalSessions(unavailableRegions(clusterState)))
   const isFailing = unavailableRegions(clusterState).length > 0 || clusterState.audit.lost.length > 0
   const isPlaying = demoState !== undefined && demoState.players.length > 0
-  const samples = (
-    <div class="panel stack">
-      <Copyable title={labels.withCurl[login ?? 'none']} text={curlSample(SERVER_URL, login)} />
-      <Copyable title={labels.inGame} text={clientSample(SERVER_URL, login)} />
-    </div>
-  )
+  const sampleQueue = hasCardGame ? 'cards' : queues[0]
   return (
     <>
+      {hasCardGame && <Welcome />}
       <div class="headline">
         <div>
           <h1 aria-live="polite" class={isFailing ? 'bad' : undefined}>
@@ -93,9 +90,12 @@ export function Overview() {
               {isPlaying && <ResponseTimes demo={demoState} />}
             </div>
           )}
-          {demoState ? <Charts /> : <FailoverGuide cluster={clusterState} />}
-          {/* Samples that authenticate are too wide for the side column. */}
-          {login && samples}
+          {!demoState && <FailoverGuide cluster={clusterState} />}
+          <div class="panel stack">
+            <Copyable title={labels.inGame} text={clientSample(SERVER_URL, login, sampleQueue)} />
+            <Copyable title={labels.withCurl[login ?? 'none']} text={curlSample(SERVER_URL, login)} />
+          </div>
+          {demoState && <Charts />}
         </div>
         <div class="stack">
           <StoreHealth />
@@ -103,10 +103,24 @@ export function Overview() {
             <h2>{labels.eventsTitle}</h2>
             <EventList />
           </section>
-          {!login && samples}
         </div>
       </div>
     </>
+  )
+}
+
+/** The game opens in a new tab, because the player needs the console to kill a region. */
+function Welcome() {
+  return (
+    <section class="panel welcome">
+      <div>
+        <strong>{labels.tagline}</strong>
+        <p class="quiet">{labels.cardsHint}</p>
+      </div>
+      <a href="cards" target="_blank">
+        {labels.playCards}
+      </a>
+    </section>
   )
 }
 

@@ -13,19 +13,28 @@ export function curlSample(url: string, login: Login): string {
   ].join(' \\\n  ')
 }
 
-export function clientSample(url: string, login: Login): string {
+/** Returns a program that joins a match. On a server without queues, it only starts a session. */
+export function clientSample(url: string, login: Login, queue: string | undefined): string {
+  if (queue === undefined) return sessionSample(url, login)
+
+  return `${sessionSample(url, login)}
+
+// Finds an opponent, and prints this player's view after every move.
+const match = await session.play('${queue}')
+match.on('change', ({ state }) => console.log(state))`
+}
+
+function sessionSample(url: string, login: Login): string {
   if (login === 'guests')
     return `import { connect, loginAsGuest } from '@gamemesh/client'
 
 const url = '${url}'
 const { userId, token } = await loginAsGuest(url)
 const client = await connect(url, { token })
-const session = await client.start(userId)
-session.on('moved', ({ to }) => show(to))`
+const session = await client.start(userId)`
 
   return `import { connect } from '@gamemesh/client'
 
 const client = await connect('${url}'${login ? ', { token: aliceToken }' : ''})
-const session = await client.start('alice')
-session.on('moved', ({ to }) => show(to))`
+const session = await client.start('alice')`
 }

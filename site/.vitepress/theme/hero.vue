@@ -17,8 +17,8 @@ const PICTURE_TEXT =
       <img src="../../../docs/logo.svg" width="175" height="42" :alt="site.title" />
       <h1>{{ site.description }}</h1>
       <p>
-        Write your turn-based game's rules in TypeScript, and run them on your own servers. Gamemesh finds
-        opponents, places each player in the best region, and keeps the game going when that region fails.
+        Write your rules in TypeScript, and run them on your own servers. Gamemesh finds opponents and places
+        each player in the best region.
       </p>
       <VPButton text="Get started" href="/start/quick-start" size="big" />
     </div>

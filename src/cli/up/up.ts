@@ -130,7 +130,7 @@ export function formatBanner(local: LocalServers, elapsedMs: number): string {
   return `
 Gamemesh ${version()} is ready (${(elapsedMs / 1000).toFixed(1)} s)
 
-  Open     ${url}      ${isDemo ? 'add players' : 'start a match'}, then kill a region
+  Open     ${url}      start a match, then kill a region
 
   Regions  ${regions.map(({ name, port }) => `${name} :${port}`).join(', ')}
   API      ${url}/docs

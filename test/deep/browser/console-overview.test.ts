@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { open as openLmdb } from 'lmdb'
@@ -65,6 +66,23 @@ describe('the overview', () => {
       )
     },
   )
+
+  it('[CON-58, CON-60] opens the card game, whose player meets the player of the client sample', async () => {
+    await using cluster = new InProcessCluster({ MATCH_QUEUES: join(ROOT, 'examples/queues.json') })
+    await using page = await open((await cluster.addServer()).url)
+    const [game] = await Promise.all([
+      page.waitForEvent('popup'),
+      page.getByRole('link', { name: 'Play cards' }).click(),
+    ])
+    await game.getByRole('link', { name: 'Quick play' }).click()
+
+    const sample = await page.locator('pre', { hasText: 'import' }).innerText()
+    const code = sample.replace('@gamemesh/client', pathToFileURL(join(ROOT, 'dist/client/index.js')).href)
+    const exitAfterFirstView = "match.on('change', ({ state }) => state && process.exit())"
+    const { stdout } = await promisify(execFile)(process.execPath, ['-e', `${code}; ${exitAfterFirstView}`])
+
+    expect(stdout).toContain('hand: [')
+  })
 
   it('[CON-50, CON-51] counts each forwarded start request once in the charts, and keeps the history of a stopped region', async () => {
     await using cluster = new InProcessCluster()

@@ -89,23 +89,26 @@ describe('the overview', () => {
     expect(await countActiveSessions('us')).toBe(0)
   })
 
-  it.each(['en-US', 'ru-RU'])('[CON-9] scrolls wide code samples instead of the page: %s', async (locale) => {
-    const page = await open('', { locale })
-    await page.locator('pre').first().waitFor({ state: 'attached' })
-    // The test browser may have no monospace font, and its fallback is narrow enough to fit.
-    await page.evaluate(
-      "for (const sample of document.querySelectorAll('pre')) sample.style.letterSpacing = '3px'",
-    )
-    for (const width of [1280, 375]) {
-      await page.setViewportSize({ width, height: 800 })
-      expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width)
-      expect(
-        await page.evaluate(
-          "[...document.querySelectorAll('pre')].some((one) => one.scrollWidth > one.clientWidth)",
-        ),
-      ).toBe(true)
-    }
-  })
+  it.each(['en-US', 'ru-RU'])(
+    '[CON-9] wraps wide code samples instead of clipping them: %s',
+    async (locale) => {
+      const page = await open('', { locale })
+      await page.locator('pre').first().waitFor({ state: 'attached' })
+      // The test browser may have no monospace font, and its fallback is narrow enough to fit.
+      await page.evaluate(
+        "for (const sample of document.querySelectorAll('pre')) sample.style.letterSpacing = '3px'",
+      )
+      for (const width of [1280, 375]) {
+        await page.setViewportSize({ width, height: 800 })
+        expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width)
+        expect(
+          await page.evaluate(
+            "[...document.querySelectorAll('pre')].some((one) => one.scrollWidth > one.clientWidth)",
+          ),
+        ).toBe(false)
+      }
+    },
+  )
 })
 
 describe('the other pages', () => {

@@ -186,13 +186,13 @@ describe("the overview's tiles", () => {
   })
 })
 
-describe('the footer', () => {
+describe('the welcome panel', () => {
   it('[CON-58] links to the card game only if its queue exists', async () => {
     const page = await browser.newPage({ locale: 'en-US' })
     const gameLinks = async (serverUrl: string) => {
       await page.goto(serverUrl)
       await page.locator('.stats').waitFor()
-      return page.locator('footer a', { hasText: 'Play' }).allTextContents()
+      return page.getByRole('link', { name: 'Play' }).allTextContents()
     }
     const urlWithQueues = await startCluster({
       MATCH_QUEUES: join(import.meta.dirname, '../../../examples/queues.json'),

@@ -4,7 +4,7 @@ import { startCluster } from '#support/e2e/live-server.ts'
 import { openBrowser } from '#support/browser/browser.ts'
 
 const FOLDER = join(import.meta.dirname, '../../../docs/pictures')
-const VIEWPORT = { width: 1_000, height: 500 }
+const VIEWPORT = { width: 1_000, height: 590 }
 /** Long enough for the players to settle on the map. */
 const ANIMATION_MS = 2_000
 

@@ -54,6 +54,5 @@ export const RUSSIAN: Messages = {
   mesh: MESH_RU,
   confirm: 'Да',
   cancel: 'Отмена',
-  cardsLink: 'Сыграть в карты',
   apiLink: 'API',
 }

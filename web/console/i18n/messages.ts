@@ -48,7 +48,6 @@ export interface Messages {
   readonly mesh: MeshMessages
   readonly confirm: string
   readonly cancel: string
-  readonly cardsLink: string
   readonly apiLink: string
 }
 
@@ -97,6 +96,5 @@ export const ENGLISH: Messages = {
   mesh: MESH_EN,
   confirm: 'Yes',
   cancel: 'Cancel',
-  cardsLink: 'Play cards',
   apiLink: 'API',
 }

@@ -19,7 +19,7 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
     info: {
       title: 'Gamemesh',
       version,
-      description: 'Places each game session in the best region for the player and stores it durably.',
+      description: 'A backend for turn-based and party games whose matches outlast any server.',
       license: { name: 'MIT', identifier: 'MIT' },
     },
     servers: [{ url: '/', description: 'This server' }],

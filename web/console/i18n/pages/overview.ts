@@ -1,6 +1,9 @@
 import { playersRu } from '../../../../src/status-text/format.ts'
 
 export interface OverviewMessages {
+  readonly tagline: string
+  readonly cardsHint: string
+  readonly playCards: string
   readonly hint: string
   readonly mapHint: string
   readonly strandedHint: string
@@ -37,6 +40,10 @@ export interface OverviewMessages {
 }
 
 export const OVERVIEW_EN: OverviewMessages = {
+  tagline: 'Gamemesh is a backend for turn-based and party games whose matches outlast any server.',
+  cardsHint:
+    'Open the card game in two tabs, and select Quick play in both. Then kill a region, and play on.',
+  playCards: 'Play cards',
   hint: 'Add some players, then kill a region and watch them keep playing.',
   mapHint:
     'Each dot is a demo player, colored by starting region. All servers run on this machine, so their locations are simulated.',
@@ -82,6 +89,11 @@ export const OVERVIEW_EN: OverviewMessages = {
 }
 
 export const OVERVIEW_RU: OverviewMessages = {
+  tagline:
+    'Gamemesh — бэкенд для пошаговых игр и игр для компании, в котором матч переживает отказ любого сервера.',
+  cardsHint:
+    'Откройте игру в двух вкладках и выберите в обеих Quick play. Затем остановите регион и играйте дальше.',
+  playCards: 'Сыграть в карты',
   hint: 'Добавьте игроков, затем остановите регион и убедитесь, что игра продолжается.',
   mapHint:
     'Каждая точка — демоигрок, её цвет — регион, в котором началась сессия. Все серверы запущены на этом компьютере, поэтому их расположение условно.',
