@@ -4,7 +4,7 @@ import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { msToNanos } from '../../mesh/crdt/hlc.ts'
 import { hasValidMetadata, MAX_BEST_PLAYERS, type PlayerState, type RankedPlayer } from './player.ts'
 import { type PlayerRow, type PlayerWrite, toState } from './player-row.ts'
-import type { PlayerStore } from './player-store.ts'
+import type { PlayerStore, ScorePage } from './player-store.ts'
 
 const TOP_CACHE_MS = 1_000
 
@@ -86,6 +86,10 @@ export class PlayerService {
       this.#cachedTop = top
     }
     return (await this.#cachedTop.players).slice(0, limit)
+  }
+
+  listScores(cursor: string | undefined, { deadline }: RequestContext): Promise<ScorePage> {
+    return this.#store.listScores(cursor, deadline)
   }
 
   readProtectedMetadata(id: string, { deadline }: RequestContext): Promise<string | undefined> {

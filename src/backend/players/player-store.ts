@@ -2,6 +2,12 @@ import type { Deadline } from '../../base/runtime-port.ts'
 import type { PlayerState, RankedPlayer } from './player.ts'
 import type { PlayerRow, PlayerWrite } from './player-row.ts'
 
+export interface ScorePage {
+  readonly scores: readonly { readonly id: string; readonly score: bigint }[]
+  /** The next page's cursor, or undefined on the last page. A short or empty page may not be the last. */
+  readonly next: string | undefined
+}
+
 /** Stores players' scores and metadata. All servers share the store and see the same data. */
 export interface PlayerStore {
   /**
@@ -26,6 +32,11 @@ export interface PlayerStore {
    * while after hundreds of leaders have fallen at once.
    */
   best(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]>
+  /**
+   * Returns a page of all scores, in no particular order. Deleting scores between pages never makes the list skip
+   * another player, but a player can appear twice. Throws `InvalidCursorError` if the cursor is malformed.
+   */
+  listScores(cursor: string | undefined, deadline: Deadline): Promise<ScorePage>
   /** Returns the protected metadata as canonical JSON. A player can have protected metadata without a score. */
   readProtectedMetadata(id: string, deadline: Deadline): Promise<string | undefined>
   /** Replaces the protected metadata, or deletes it if `json` is undefined. */

@@ -12,6 +12,7 @@ import {
   readMetadata,
   stateJsonFields,
 } from '../players/player.ts'
+import type { ScorePage } from '../players/player-store.ts'
 import { pageSize } from './session-list.ts'
 import { regionName, userId } from './session.ts'
 
@@ -119,6 +120,34 @@ export function rankingJson(ranking: readonly RankedPlayer[]): string {
 export const bestPlayersQuery = z.strictObject({
   limit: pageSize('players', MAX_BEST_PLAYERS, MAX_BEST_PLAYERS),
 })
+
+export const scoreListQuery = z.strictObject({
+  cursor: z
+    .string('must appear only once')
+    .regex(/^[A-Za-z0-9_-]{2,}$/, 'must be the next_cursor value from a previous page')
+    .transform((cursor) => Buffer.from(cursor, 'base64url').toString())
+    .optional()
+    .meta({
+      override: { type: 'string', minLength: 1 },
+      description: 'The `next_cursor` value from the previous page.',
+    }),
+})
+
+export const scorePage = z
+  .strictObject({
+    scores: z.array(z.strictObject({ id: userId, score: playerFields.score })),
+    next_cursor: z.string().optional().meta({
+      description:
+        'Pass this as `cursor` to get the next page. Absent on the last page. A page can be empty even if more pages follow.',
+    }),
+  })
+  .meta({ id: 'ScorePage' })
+
+export function scorePageJson({ scores, next }: ScorePage): string {
+  const items = scores.map((player) => `{"id":${JSON.stringify(player.id)},"score":${player.score}}`)
+  const cursor = next === undefined ? '' : `,"next_cursor":"${Buffer.from(next).toString('base64url')}"`
+  return `{"scores":[${items.join(',')}]${cursor}}`
+}
 
 export const gameRegions = z
   .strictObject({

@@ -12,3 +12,12 @@ export class OutcomeUnknownError extends OperatingError {
   readonly code = 'outcome_unknown'
   override readonly stateChanged = 'unknown'
 }
+
+/** A caller sent a cursor that this store cannot have returned. */
+export class InvalidCursorError extends OperatingError {
+  readonly code = 'invalid_request'
+
+  constructor() {
+    super('cursor must be the next_cursor value from a previous page')
+  }
+}

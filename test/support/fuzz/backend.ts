@@ -228,6 +228,8 @@ export const backend: Suite<Backend> = {
     },
     'GET /game/players': async ({ eu }, mutate) =>
       isAccepted(await eu(`GET /game/players?${toQuery(mutate({ limit: 2 }))}`)),
+    'GET /api/scores': async ({ eu }, mutate) =>
+      isAccepted(await eu(`GET /api/scores?${toQuery(mutate({ cursor: 'YW5u' }))}`)),
     async 'PUT /game/players/:player_id'({ main, eu }, mutate, id) {
       const body = toJson(mutate({ ...PLAYER, protected_metadata: { coins: [1] } }))
       if (!isAccepted(await main(`PUT /game/players/${id}`, body))) return false

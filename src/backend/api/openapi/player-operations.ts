@@ -14,6 +14,8 @@ import {
   playerParams,
   playerRequest,
   playerView,
+  scoreListQuery,
+  scorePage,
 } from '../../schemas/player.ts'
 
 export const PLAYER_OPERATIONS: readonly Operation[] = [
@@ -101,6 +103,22 @@ export const PLAYER_OPERATIONS: readonly Operation[] = [
           'The list can be a second old.',
         bestPlayers,
       ),
+      400: problemResponse('The query is invalid.'),
+      503: UNAVAILABLE,
+    },
+  },
+  {
+    method: 'get',
+    path: '/api/scores',
+    roles: ['operator'],
+    operationId: 'listScores',
+    summary: 'List every player’s score',
+    description:
+      'Use it to archive or reset a season. You can delete scores between pages. A player can appear twice, and one who saves their first score after the first page may be missing.',
+    tags: ['players'],
+    requestParams: { query: scoreListQuery },
+    responses: {
+      200: jsonResponse('One page of up to 2,000 scores, in no particular order.', scorePage),
       400: problemResponse('The query is invalid.'),
       503: UNAVAILABLE,
     },

@@ -14,6 +14,8 @@ import {
   playerParams,
   playerRequest,
   rankingJson,
+  scoreListQuery,
+  scorePageJson,
 } from '../../schemas/player.ts'
 import { noQuery, validate } from '../validation/validate.ts'
 
@@ -75,6 +77,14 @@ export function playersRouter(
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
       await players.removeScore(id, res.locals.context)
       res.status(204).end()
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/api/scores')
+    .get(allow('operator'), shedLoad, async (req, res) => {
+      const { cursor } = validate(scoreListQuery, req.query)
+      sendSerializedJson(res, scorePageJson(await players.listScores(cursor, res.locals.context)))
     })
     .all(methodNotAllowed)
 

@@ -12,12 +12,15 @@ import {
   type StoredScore,
   toState,
 } from '../../players/player-row.ts'
-import type { PlayerStore } from '../../players/player-store.ts'
+import type { PlayerStore, ScorePage } from '../../players/player-store.ts'
+import { exceedsUserIdLength } from '../../sessions/session.ts'
+import { InvalidCursorError } from '../errors.ts'
 import type { Environment, Read, ReportSkipped } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
 import { PlayerRemovals } from './player-removals.ts'
 
 const EMPTY_VALUE = Buffer.alloc(0)
+const SCORES_PER_PAGE = 1_000
 
 /** Stores players in the data folder. A player and its ranking entry are updated in one transaction. */
 export class EmbeddedPlayerStore implements PlayerStore {
@@ -90,6 +93,25 @@ export class EmbeddedPlayerStore implements PlayerStore {
         this.#addState(states, decodePlayerId(key))
       }
       return leaderboard(states, limit)
+    })
+  }
+
+  /** The cursor is the last ID of the previous page. */
+  async listScores(cursor: string | undefined, deadline: Deadline): Promise<ScorePage> {
+    if (cursor !== undefined && exceedsUserIdLength(cursor)) throw new InvalidCursorError()
+
+    return this.#read('the score list', deadline, () => {
+      const range = cursor === undefined ? {} : { start: cursor, exclusiveStart: true }
+      const scores: { id: string; score: bigint }[] = []
+      for (const id of this.#environment.tables.players.getKeys(range)) {
+        // A damaged key is not a string.
+        if (typeof id !== 'string') continue
+
+        const stored = this.#readScore(id)
+        if (stored) scores.push({ id, score: stored.score })
+        if (scores.length === SCORES_PER_PAGE) return { scores, next: id }
+      }
+      return { scores, next: undefined }
     })
   }
 

@@ -1,5 +1,7 @@
 import { randomInt } from 'node:crypto'
 import type cassandra from 'cassandra-driver'
+import { tryParseJson } from '../../../../base/exact-json.ts'
+import { InvalidCursorError } from '../../errors.ts'
 import { mayHaveTooManyTombstones } from './driver-errors.ts'
 import type { ScanCursor } from '../sessions/table-port.ts'
 
@@ -37,7 +39,7 @@ export async function scanPage(
   maxSplits = Infinity,
 ): Promise<{ readonly rows: cassandra.types.Row[]; readonly next?: ScanCursor }> {
   const state: ScanState =
-    cursor === undefined ? { ranges: split(WHOLE_RING), splits: 0 } : JSON.parse(cursor)
+    cursor === undefined ? { ranges: split(WHOLE_RING), splits: 0 } : parseCursor(cursor)
   const { ranges, splits } = state
   const [range = WHOLE_RING, ...rest] = ranges
   try {
@@ -47,6 +49,19 @@ export async function scanPage(
     if (!mayHaveTooManyTombstones(error) || splits >= maxSplits) throw error
     return { rows: [], ...nextCursor({ ranges: [...split(range), ...rest], splits: splits + 1 }) }
   }
+}
+
+/** The cursor of `GET /api/scores` comes back from a caller, who may have truncated or mistyped it. */
+function parseCursor(cursor: ScanCursor): ScanState {
+  const { ranges, pageState = '', splits } = Object(tryParseJson(cursor))
+  const hasRanges = Array.isArray(ranges) && ranges.every(isTokenRange)
+  if (!hasRanges || typeof pageState !== 'string' || !Number.isInteger(splits)) throw new InvalidCursorError()
+
+  return { ranges, splits, ...(pageState && { pageState }) }
+}
+
+function isTokenRange(value: unknown): value is TokenRange {
+  return Array.isArray(value) && value.length === 2 && value.every((token) => /^-?\d+$/.test(token))
 }
 
 function nextCursor(state: ScanState): { readonly next?: ScanCursor } {

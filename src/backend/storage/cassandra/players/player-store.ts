@@ -14,7 +14,7 @@ import {
   stampFor,
   toState,
 } from '../../../players/player-row.ts'
-import type { PlayerStore } from '../../../players/player-store.ts'
+import type { PlayerStore, ScorePage } from '../../../players/player-store.ts'
 import { mapConcurrently, Call, RetryBudget } from '../connection/call.ts'
 import type { ReadLevel } from '../sessions/table-port.ts'
 import { UserQueue } from '../../user-queue.ts'
@@ -106,6 +106,13 @@ export class CassandraPlayerStore implements PlayerStore {
   best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
     this.#maintenance.markUsed()
     return this.#runCall('reading the ranking', deadline, (call) => this.#ranking.best(limit, call))
+  }
+
+  listScores(cursor: string | undefined, deadline: Deadline): Promise<ScorePage> {
+    return this.#runCall('listing the scores', deadline, async (call) => {
+      const { entries, next } = await call.read(() => this.#tables.scanScores(cursor))
+      return { scores: entries.map(({ id, score }) => ({ id, score })), next }
+    })
   }
 
   readProtectedMetadata(id: string, deadline: Deadline): Promise<string | undefined> {

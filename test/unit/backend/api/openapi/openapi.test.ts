@@ -32,6 +32,7 @@ describe('GET /openapi.json', () => {
       '/api/regions/{region}/drain',
       '/api/rules-failures',
       '/api/rules-failures/{match_id}/{bug_id}',
+      '/api/scores',
       '/api/servers',
       '/api/users/{user_id}',
       '/game/exit',

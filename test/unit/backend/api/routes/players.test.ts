@@ -84,6 +84,17 @@ describe('/game/players', () => {
     expect((await get(app, '/game/players/ann', ANN)).body.score).toBe(1)
   })
 
+  it('[PLAYER-1980] lists every score with all its digits, and only for operators', async () => {
+    const { app } = newMain({}, KEY)
+    await put(app, '/game/players/ann', '{"score":-9223372036854775807}', ANN)
+    const list = (headers: Record<string, string>) => request(app).get('/api/scores').set(headers)
+
+    expect((await list(OPERATOR)).text).toBe('{"scores":[{"id":"ann","score":-9223372036854775807}]}')
+    await list({}).expect(401)
+    await list(ANN).expect(403)
+    await list(GAME_SERVER).expect(403)
+  })
+
   it('[PLAYER-11] deletes a score without ending the session', async () => {
     const { app } = newMain({}, KEY)
     const started = await request(app).post('/game/start').set(ANN).send({ user_id: 'ann' })
