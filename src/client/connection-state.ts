@@ -1,4 +1,4 @@
-import type { Link } from './link.ts'
+import type { Link, SilenceEvent } from './link.ts'
 
 /** `link` is the current socket, which carries the game's messages. `sinceMs` is when that socket stopped working. */
 export type State =
@@ -27,9 +27,8 @@ export type Event =
   /** A connection attempt succeeded. */
   | { readonly type: 'connected'; readonly link: Link }
   /** The current socket closed. */
-  | { readonly type: 'lost'; readonly code: number }
-  | { readonly type: 'pingOverdue'; readonly sinceMs: number }
-  | { readonly type: 'silenceLasted' }
+  | { readonly type: 'lost' }
+  | SilenceEvent
   /** A message arrived on the current socket. */
   | { readonly type: 'received' }
   | { readonly type: 'scoreOverdue'; readonly sinceMs: number }

@@ -19,16 +19,8 @@ export class PendingMoves<Move> {
     this.#replace([...this.#pending, pending])
   }
 
-  remove(settled: PendingMove<Move>): void {
-    this.#replace(this.#pending.filter((pending) => pending !== settled))
-  }
-
-  removeApplied(updateIds: readonly string[] = []): void {
-    this.#replace(this.#pending.filter(({ updateId = '' }) => !updateIds.includes(updateId)))
-  }
-
-  clear(): void {
-    this.#replace([])
+  remove(isSettled: (pending: PendingMove<Move>) => unknown): void {
+    this.#replace(this.#pending.filter((pending) => !isSettled(pending)))
   }
 
   #replace(pending: readonly PendingMove<Move>[]): void {

@@ -37,7 +37,7 @@ beforeEach(() => {
     } as Response
   }
   servers = new Servers([], undefined)
-  servers.add('http://game.example', 'eu').latencyMs = 12
+  servers.add('http://game.example', 'eu').markLatency(12)
   session = new GameSession(servers, {
     session_id: 'a-session',
     user_id: 'ann',
@@ -142,7 +142,7 @@ describe('play', () => {
   it('[MATCH-99] measures a latency that came from one slow sample again', async () => {
     respond = (action) =>
       action === FIRST_READ ? NO_TICKET : [200, { number: 1, version: 1, status: 'waiting' }]
-    servers.add('http://game.example').latencyMs = 60_000
+    servers.add('http://game.example').markLatency(60_000)
     session.play('duel').catch(() => {})
     await advance()
     expect(sent('PUT ticket')).toMatchObject([{ latencies_ms: { eu: expect.closeTo(0, -4) } }])

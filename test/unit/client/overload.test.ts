@@ -42,7 +42,7 @@ beforeEach(async () => {
   }
   const servers = new Servers([], undefined)
   for (const [region, latencyMs] of Object.entries({ eu: 10, us: 20, asia: 30 }))
-    servers.add(`http://${region}`, region).latencyMs = latencyMs
+    servers.add(`http://${region}`, region).markLatency(latencyMs)
   session = new GameSession(servers, { session_id: 'id', user_id: 'ann', region: 'eu', status: 'active' })
   home = FakeSocket.newest
   home.receive()

@@ -22,7 +22,7 @@ beforeEach(async () => {
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
   servers = new Servers([], undefined)
   for (const [region, latencyMs] of Object.entries({ asia: 150, us: 20, eu: 80 }))
-    servers.add(`http://${region}`, region).latencyMs = latencyMs
+    servers.add(`http://${region}`, region).markLatency(latencyMs)
   session = new GameSession(servers, STATE)
   home = FakeSocket.newest
   home.receive()
@@ -193,7 +193,7 @@ it('[CLIENT-2] a failed socket that fires only `error`, as in Node 20, does not 
 })
 
 describe('a server that responds to pings but does not save scores', () => {
-  const failed = () => servers.ranked().flatMap(({ region, failedAtMs }) => (failedAtMs ? [region] : []))
+  const failed = () => servers.ranked().flatMap((server) => (server.hasFailed() ? [server.region] : []))
 
   /** Waits for the next socket, which opens and responds. */
   async function nextSocket(ms: number): Promise<FakeSocket> {

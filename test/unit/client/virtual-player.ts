@@ -54,7 +54,7 @@ export class VirtualPlayer {
   constructor() {
     globalThis.fetch = (url, init) => this.#fetch(new URL(url as string), init ?? {})
     const servers = new Servers([], undefined)
-    servers.add('http://game.example', 'eu').latencyMs = 12
+    servers.add('http://game.example', 'eu').markLatency(12)
     this.session = new GameSession(servers, {
       session_id: 'id',
       user_id: 'ann',

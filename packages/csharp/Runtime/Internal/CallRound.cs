@@ -160,7 +160,7 @@ namespace Gamemesh.Internal
                 return;
             }
 
-            var probe = _api.Servers.ProbeAsync(server);
+            var probe = server.ProbeAsync();
             var isUp = await Time.WaitAsync(probe, server.SilenceMs, _done) && await probe;
             if (isUp)
             {

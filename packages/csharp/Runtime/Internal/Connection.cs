@@ -8,7 +8,13 @@ namespace Gamemesh.Internal
 {
     /// <summary>
     /// A WebSocket that reconnects automatically. It prefers the session's region, and falls back
-    /// to the nearest healthy server. docs/reference/protocol.md describes its states.
+    /// to the nearest healthy server. Its states are under "Stay connected" in
+    /// docs/reference/protocol.md.
+    /// <para>
+    /// Suppose that eu pauses for 3 s while Alice plays there. If she closed her socket when her
+    /// ping became overdue, she and all other players would reconnect at once, for nothing. So she
+    /// keeps the socket while the <see cref="Dialer"/> searches, and uses whichever works first.
+    /// </para>
     /// </summary>
     internal sealed class Connection
     {
@@ -74,7 +80,7 @@ namespace Gamemesh.Internal
             _scores = scores;
             _servers = api.Servers;
             _budget = api.Budget;
-            _dialer = new Dialer(this, _servers, _budget);
+            _dialer = new Dialer(this, _budget);
             _dialer.Search();
             Tick();
         }
@@ -148,7 +154,7 @@ namespace Gamemesh.Internal
                 || _dialer.Attempts.Any(link => link.Server.Region == server.Region);
             if (!hasLinkToRegion && _budget.TrySpendOnOptional())
             {
-                _dialer.Attempts.Add(Open(server));
+                _dialer.Open(server);
             }
         }
 
@@ -157,7 +163,7 @@ namespace Gamemesh.Internal
         public IEnumerable<Server> Candidates() =>
             _servers.Ranked(_session.Region).Where(server => !IsStalled || server != _link!.Server);
 
-        public Link Open(Server server)
+        public Link CreateLink(Server server)
         {
             var path = _session.FeedPath;
             if (server.Region != _session.Region && RegionServer != null)
@@ -231,7 +237,7 @@ namespace Gamemesh.Internal
             }
 
             _wasTokenRejected |= isTokenRejected;
-            var isAttempt = _dialer.Attempts.Remove(link);
+            var isAttempt = _dialer.Remove(link);
             if (IsServerAtFault(code, isAttempt))
             {
                 link.Server.MarkFailed();
@@ -251,6 +257,9 @@ namespace Gamemesh.Internal
             ReleaseRequests();
 
             var pauseMs = code == CloseCodes.RateLimited ? RateLimitPauseMs : 0;
+
+            // Reconnect without backoff only after losing a socket that had worked for a while. If
+            // attempts are in flight, their search continues.
             if (link.IsStable && _dialer.Attempts.Count == 0)
             {
                 _dialer.Search(pauseMs);
@@ -396,7 +405,7 @@ namespace Gamemesh.Internal
             // Keep a working socket during a match, because the region's server may fail again.
             if (Time.Random() < ReturnProbability
                 && !_session.AwaitsMatchUpdates
-                && RegionServer?.HasFailedRecently == false)
+                && RegionServer?.HasFailedWithin(Servers.MemoryMs) == false)
             {
                 SwitchToRegion();
             }

@@ -5,8 +5,28 @@ using System.Linq;
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// The policy for reconnecting. The dialer tries the candidates in turn, with at most one
-    /// attempt per server. An attempt keeps its place while its server shows signs of life.
+    /// Decides which server to connect to next, and when. In each round of a search, every
+    /// candidate gets one turn. The rules are under "Reconnect" and "Retry budget" in
+    /// docs/reference/protocol.md.
+    /// <para>
+    /// If eu is frozen, Alice's attempt there would take 5 s to time out. So after 1.5 s plus two
+    /// round trips she also tries us, and the first server to admit her wins.
+    /// </para>
+    /// <para>
+    /// If eu restarts and 5,000 players return at once, it admits them in order, and starting over
+    /// would send Alice to the end of the queue. So there is at most one attempt per server, and it
+    /// stays open while its server shows signs of life. No other starts until it is 6 s old.
+    /// </para>
+    /// <para>
+    /// Each attempt costs a token, so a long outage empties the retry budget. But the clock of
+    /// Alice's match can resume 5 s after the server returns. So in a running match, the search is
+    /// urgent: the backoff is at most 1.2 s, and an attempt that begins with a probe is free.
+    /// </para>
+    /// <para>
+    /// If eu responds to pings but does not save her score, the store may have stalled for all
+    /// servers. So she keeps her socket, and sends the score to each other server once, on a trial
+    /// socket. If no trial succeeds, the next round starts after a backoff of up to 30 s.
+    /// </para>
     /// </summary>
     internal sealed class Dialer
     {
@@ -15,22 +35,15 @@ namespace Gamemesh.Internal
         private const int MaxTrialPauseMs = 30_000;
 
         /// <summary>
-        /// In a running match, the backoff stays short for about five minutes, because the match
-        /// clock resumes soon after a restart.
+        /// In a running match, the backoff stays this short for about five minutes.
         /// </summary>
         private const int MaxUrgentBackoffMs = 1_200;
 
         private const int MaxUrgentFailures = 330;
 
-        /// <summary>
-        /// For this long after a failed socket, its server must pass a probe before it gets
-        /// another. The rule expires in case a proxy blocks only the probes.
-        /// </summary>
-        private const int ProbeFirstMs = 90_000;
-
         private readonly Connection _connection;
-        private readonly Servers _servers;
         private readonly RetryBudget _budget;
+        private readonly List<Link> _attempts = new();
 
         /// <summary>The servers that have had their turn in this round.</summary>
         private readonly HashSet<Server> _tried = new();
@@ -44,29 +57,28 @@ namespace Gamemesh.Internal
         /// <summary>The number of failures since the search began.</summary>
         private int _failures;
 
-        public Dialer(Connection connection, Servers servers, RetryBudget budget)
+        public Dialer(Connection connection, RetryBudget budget)
         {
             _connection = connection;
-            _servers = servers;
             _budget = budget;
         }
 
         /// <summary>The links that have not yet succeeded or failed, oldest first.</summary>
-        public List<Link> Attempts { get; } = new();
+        public IReadOnlyList<Link> Attempts => _attempts;
 
         /// <summary>
         /// True if an attempt is waiting to be admitted or all servers are down, so that a request
         /// would only add load.
         /// </summary>
         public bool IsWaiting =>
-            Attempts.Any(link => link.IsQueued)
+            _attempts.Any(link => link.IsQueued)
             || _connection.Candidates().All(server => server.IsDown);
 
         /// <summary>
         /// Another attempt would repeat the reads of a queued one. After a while, though, another
         /// server may be faster.
         /// </summary>
-        private bool HasFreshQueuedAttempt => Attempts.Any(
+        private bool HasFreshQueuedAttempt => _attempts.Any(
             link => link.IsQueued && Time.NowMs - link.StartedAtMs < Link.AdmissionTimeoutMs);
 
         private bool IsUrgent =>
@@ -90,35 +102,46 @@ namespace Gamemesh.Internal
             _failures++;
         }
 
+        /// <summary>Starts an attempt now. The caller pays for it.</summary>
+        public Link Open(Server server)
+        {
+            var link = _connection.CreateLink(server);
+            _attempts.Add(link);
+            return link;
+        }
+
+        /// <summary>Forgets a link that has closed. Returns true if it was an attempt.</summary>
+        public bool Remove(Link link) => _attempts.Remove(link);
+
         /// <summary>
-        /// Takes a link that has succeeded out of the search, and marks the servers that it
-        /// overtook as failed.
+        /// Takes a link that has succeeded out of the search, and marks the servers of older
+        /// attempts as failed.
         /// </summary>
         public void Accept(Link winner)
         {
-            foreach (var link in Attempts.TakeWhile(link => link != winner))
+            foreach (var link in _attempts.TakeWhile(link => link != winner))
             {
                 link.Server.MarkFailed();
             }
 
-            Attempts.Remove(winner);
+            _attempts.Remove(winner);
         }
 
         public void Stop()
         {
             _next.Clear();
             _probing.Clear();
-            foreach (var link in Attempts)
+            foreach (var link in _attempts)
             {
                 link.Close();
             }
 
-            Attempts.Clear();
+            _attempts.Clear();
         }
 
         private void TryNext()
         {
-            var connecting = Attempts.Select(link => link.Server).Concat(_probing);
+            var connecting = _attempts.Select(link => link.Server).Concat(_probing);
             var servers = _connection.Candidates().Except(connecting).ToList();
             if (servers.All(_tried.Contains))
             {
@@ -137,7 +160,7 @@ namespace Gamemesh.Internal
                 return;
             }
 
-            var needsProbe = Time.NowMs - server.SocketFailedAtMs < ProbeFirstMs;
+            var needsProbe = server.NeedsProbe;
             var isFree = needsProbe && IsUrgent;
             if (HasFreshQueuedAttempt || !(isFree || _budget.TrySpend()))
             {
@@ -159,11 +182,12 @@ namespace Gamemesh.Internal
 
         private async void OpenAfterProbe(Server server, bool isProbeFree)
         {
-            // Only a server that comes back gets a free socket. One that is up but rejects sockets
-            // would get them without limit.
+            // After a free probe, the socket is free only if the server was down, and so has just
+            // come back. A server that passes every probe but rejects every socket would otherwise
+            // get sockets without limit.
             var mustPay = isProbeFree && !server.IsDown;
             _probing.Add(server);
-            var isUp = await _servers.ProbeAsync(server);
+            var isUp = await server.ProbeAsync();
             if (!_probing.Remove(server))
             {
                 return;
@@ -191,18 +215,11 @@ namespace Gamemesh.Internal
             }
 
             await Time.SleepAsync(Servers.CheckAfterMs + 2 * link.Server.LatencyMs);
-            var isSlow = Attempts.Contains(link) && !link.IsServerUp;
-            if (isSlow && await _servers.ProbeAsync(link.Server))
+            var isSlow = _attempts.Contains(link) && !link.IsServerUp;
+            if (isSlow && await link.Server.ProbeAsync())
             {
                 link.KeepWaiting();
             }
-        }
-
-        private Link Open(Server server)
-        {
-            var link = _connection.Open(server);
-            Attempts.Add(link);
-            return link;
         }
 
         /// <summary>
@@ -211,7 +228,7 @@ namespace Gamemesh.Internal
         /// </summary>
         private void PauseTrials()
         {
-            if (Attempts.Count + _probing.Count > 0)
+            if (_attempts.Count + _probing.Count > 0)
             {
                 return;
             }

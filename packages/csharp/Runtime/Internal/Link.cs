@@ -8,7 +8,18 @@ using System.Threading.Tasks;
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// One WebSocket, with its timeouts, pings and token renewals. A link never reconnects.
+    /// One WebSocket, with its timeouts, pings and token renewals. A link never reconnects. The
+    /// timeouts are under "Stay connected" and "Reconnect" in docs/reference/protocol.md.
+    /// <para>
+    /// Alice should leave a dead server soon, but she would lose her place in a busy server's
+    /// queue. So an attempt times out after 5 s plus two round trips, and each sign of life in its
+    /// first minute resets that to 6 s.
+    /// </para>
+    /// <para>
+    /// A frozen server does not close its sockets, so Alice pings when hers is quiet. If nothing
+    /// arrives within 1 s plus two round trips, the search for another server begins. The game is
+    /// notified 3 s later, and the link closes 7 s after that, unless a message arrives first.
+    /// </para>
     /// </summary>
     internal sealed class Link
     {
@@ -223,8 +234,7 @@ namespace Gamemesh.Internal
                 return null;
             }
 
-            Server.MarkUp();
-            Server.IsRestarting = false;
+            Server.MarkSocketOpened();
             KeepWaiting();
             Authenticate();
             while (true)
@@ -305,8 +315,7 @@ namespace Gamemesh.Internal
             _owner?.HandleLastingSilence();
         }
 
-        private void AbandonAfter(double ms) =>
-            TimeOutAfter(Server.IsRestarting ? Server.RestartTimeoutMs : ms);
+        private void AbandonAfter(double ms) => TimeOutAfter(Server.TimeoutMs(ms));
 
         private void TimeOutAfter(double ms) => _timeout.Set(ms, () => Fail(CloseCodes.TimedOut));
 
@@ -322,10 +331,14 @@ namespace Gamemesh.Internal
                 code == CloseCodes.Abnormal || (code == CloseCodes.TimedOut && !IsServerUp);
             if (hasFailedToConnect && !_isConfirmed)
             {
-                Server.SocketFailedAtMs = Time.NowMs;
+                Server.MarkSocketFailed();
             }
 
-            Server.IsRestarting |= code == CloseCodes.Restart;
+            if (code == CloseCodes.Restart)
+            {
+                Server.MarkRestarting();
+            }
+
             Close();
             owner.HandleClose(this, code);
         }

@@ -41,8 +41,7 @@ namespace Gamemesh.Internal
             {
                 if (_measured.Add(server))
                 {
-                    server.Measurement =
-                        Time.WaitAsync(MeasureAsync(server), Servers.MaxMeasurementWaitMs);
+                    _servers.TrackMeasurement(server, MeasureAsync(server));
                 }
             }
         }
@@ -57,8 +56,7 @@ namespace Gamemesh.Internal
 
                 if (server.Region != null || _measured.Count > 1)
                 {
-                    server.LatencyMs = await _servers.RoundTripMsAsync(server);
-                    server.ConfirmedAtMs = Server.Never;
+                    await server.MeasureLatencyAsync();
                 }
 
                 HandleMeasured(server);

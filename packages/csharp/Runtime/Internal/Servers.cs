@@ -42,6 +42,11 @@ namespace Gamemesh.Internal
         private readonly List<Server> _servers;
 
         /// <summary>
+        /// Each task completes when the last measurement of its server has finished, or is overdue.
+        /// </summary>
+        private readonly Dictionary<Server, Task> _measurements = new();
+
+        /// <summary>
         /// The URLs of the regions that at least one server listed during the last measurement.
         /// </summary>
         private Dictionary<string, string?> _listed = new();
@@ -53,7 +58,7 @@ namespace Gamemesh.Internal
         public Servers(Platform platform, IEnumerable<string> urls)
         {
             Platform = platform;
-            _servers = urls.Distinct().Select(url => new Server(url)).ToList();
+            _servers = urls.Distinct().Select(url => new Server(platform, url)).ToList();
         }
 
         public Platform Platform { get; }
@@ -84,11 +89,11 @@ namespace Gamemesh.Internal
             var known = _servers.Find(server => server.Url == url);
             if (known != null)
             {
-                known.Region ??= region;
+                known.MarkRegion(region);
             }
             else if (_servers.Count < MaxServers)
             {
-                _servers.Add(new Server(url) { Region = region });
+                _servers.Add(new Server(Platform, url, region));
             }
         }
 
@@ -99,7 +104,7 @@ namespace Gamemesh.Internal
         public List<Server> RankedForMatches(Server? connected, string region)
         {
             var ranked = Ranked(connected?.Region ?? region);
-            if (connected != null && Time.NowMs - connected.FailedAtMs >= SocketFailureMs)
+            if (connected != null && !connected.HasFailedWithin(SocketFailureMs))
             {
                 ranked.Remove(connected);
                 ranked.Insert(0, connected);
@@ -125,12 +130,6 @@ namespace Gamemesh.Internal
                 .ThenBy(server => server.LatencyMs > 0 ? server.LatencyMs : Time.Forever)
                 .ToList();
         }
-
-        /// <summary>
-        /// Returns whether the server responds. All callers share one request, and none can cancel
-        /// it, because a busy server would still have to accept its connection.
-        /// </summary>
-        public Task<bool> ProbeAsync(Server server) => server.Probe ??= SendProbeAsync(server);
 
         /// <summary>
         /// Measures the latencies again if they are outdated. Concurrent calls share one
@@ -171,6 +170,9 @@ namespace Gamemesh.Internal
             return new Measurement(this, isRepeat).RunAsync();
         }
 
+        public void TrackMeasurement(Server server, Task measurement) =>
+            _measurements[server] = Time.WaitAsync(measurement, MaxMeasurementWaitMs);
+
         /// <summary>
         /// Merges a server's response into a measurement's list, which becomes the current list.
         /// </summary>
@@ -189,7 +191,7 @@ namespace Gamemesh.Internal
             _listed = listed;
             if (Check.IsRegion(response.ServerRegion))
             {
-                server.Region ??= response.ServerRegion;
+                server.MarkRegion(response.ServerRegion);
             }
 
             if (server.Region == null)
@@ -199,7 +201,7 @@ namespace Gamemesh.Internal
 
             // A recent failure stays, because a server responds to this request even when it cannot
             // reach its store.
-            if (!server.HasFailedRecently)
+            if (!server.HasFailedWithin(MemoryMs))
             {
                 server.MarkHealthy();
             }
@@ -225,50 +227,17 @@ namespace Gamemesh.Internal
             Regions = regions.OrderBy(region => region.Latency ?? TimeSpan.MaxValue).ToArray();
         }
 
-        /// <summary>
-        /// Call this after another request to the server, because the first one includes connection
-        /// setup.
-        /// </summary>
-        public async Task<double> RoundTripMsAsync(Server server)
-        {
-            var startMs = Time.NowMs;
-            await Platform.GetAsync(server.RegionsUrl);
-            return Math.Max(0.1, Math.Round(Time.NowMs - startMs, 1));
-        }
-
-        private async Task<bool> SendProbeAsync(Server server)
-        {
-            try
-            {
-                await Platform.GetAsync(
-                    server.RegionsUrl,
-                    server.IsRestarting ? Server.RestartTimeoutMs : Platform.AttemptTimeoutMs);
-                server.MarkUp();
-            }
-            catch (GamemeshException error)
-            {
-                server.IsRestarting |= error.Status >= 500;
-                server.IsDown = true;
-            }
-
-            server.Probe = null;
-            return !server.IsDown;
-        }
-
         private async Task ConfirmLatencyAsync(Server server)
         {
-            await server.Measurement;
-            var isConfirmed = Time.NowMs - server.ConfirmedAtMs < MemoryMs;
-            if (!server.IsMeasuredRegion || server.HasFailed || isConfirmed)
+            if (_measurements.TryGetValue(server, out var measurement))
             {
-                return;
+                await measurement;
             }
 
-            server.ConfirmedAtMs = Time.NowMs;
-            var firstMs = await RoundTripMsAsync(server);
-            var secondMs = await RoundTripMsAsync(server);
-            server.LatencyMs = Math.Min(firstMs, secondMs);
-            PublishRegions();
+            if (await server.ConfirmLatencyAsync())
+            {
+                PublishRegions();
+            }
         }
 
         private Tier MainTier(string? preferred, bool isStart)
