@@ -13,7 +13,10 @@ const SIZES = [
   { nodes: 100_000, rounds: 15 },
   { nodes: 1_000_000, rounds: 5 },
 ]
-/** The limit on CPU time per message, as a multiple of the smallest network's. Larger networks do not fit the CPU's cache. */
+/**
+ * The limit on CPU time per message, as a multiple of the smallest network's.
+ * Larger networks do not fit the CPU's cache.
+ */
 const MAX_COST_RATIO = 3
 const MEMORY_TARGET_MB = 200
 const LATENCY = { kind: 'uniform', fromMs: 1, toMs: 100 } as const

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The `gamemesh` command, in plain JavaScript so that it starts on Node 20. It runs setup if needed, switches to the pinned
-// Node if this one is too old, and then runs `dist`.
+// The `gamemesh` command, in plain JavaScript so that it starts on Node 20.
+// It runs setup if needed, switches to the pinned Node if this one is too old, and then runs `dist`.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -17,7 +17,8 @@ if (status !== 0) {
 } else if (existsSync(pinnedNode(root))) {
   await execNode(pinnedNode(root), [entryPoint, ...process.argv.slice(2)])
 } else if (process.argv[2] === 'new') {
-  // `npx gamemesh new` has no pinned Node, so that command uses only the APIs of Node 20. The project downloads its own.
+  // `npx gamemesh new` has no pinned Node, so that command uses only the APIs of Node 20.
+  // The project downloads its own.
   await import(pathToFileURL(entryPoint).href)
 } else {
   process.stderr.write(`gamemesh: Node ${SUPPORTED_VERSIONS} is required, but this is ${process.version}\n`)

@@ -1,5 +1,6 @@
 # Prometheus alerts for Gamemesh. List this file under `rule_files` in a Prometheus that scrapes every server.
-# docs/operate/runbook.md explains each alert. To test a change: promtool test rules test/repository/deploy/alerts.promtool.yml
+# docs/operate/runbook.md explains each alert.
+# To test a change: promtool test rules test/repository/deploy/alerts.promtool.yml
 groups:
   - name: gamemesh
     rules:
@@ -84,7 +85,8 @@ groups:
         annotations:
           summary: 'The clocks of {{ $labels.instance }} ({{ $labels.server_region }}) and the store differ by {{ $value | humanizeDuration }}'
 
-      # Counts slow queries too. The bucket bound is fractional, because Prometheus 2 and 3 format integer bounds differently (le="1.0").
+      # Counts slow queries too.
+      # The bucket bound is fractional, because Prometheus 2 and 3 format integer bounds differently (le="1.0").
       - alert: GamemeshStoreFailing
         expr: >-
           1 - sum by (server_region) (rate(gamemesh_store_duration_seconds_bucket{le="2.5",outcome=~"ok|rejected"}[5m]))
@@ -179,8 +181,8 @@ groups:
         annotations:
           summary: 'The rules of the queue {{ $labels.queue }} are failing ({{ $labels.reason }})'
 
-      # A task that keeps failing reaches 3 in about two minutes. The range spans three of its longest delays, so that the
-      # alert does not resolve between retries. The share allows for a service's rare errors in a busy queue.
+      # A task that keeps failing reaches 3 in about two minutes. The range spans three of its longest delays, so that
+      # the alert does not resolve between retries. The share allows for a service's rare errors in a busy queue.
       - alert: GamemeshTasksFailing
         expr: |
           sum by (queue, outcome) (increase(gamemesh_task_runs_total{outcome!~"answered|canceled"}[40m])) >= 3

@@ -49,8 +49,8 @@ await sdk.write({
 await sdk.close()
 
 /**
- * Bundles the server's engine for browsers. The bundle imports the client's modules instead of including them, so that a
- * page has one `Match` class and one `GamemeshError`.
+ * Bundles the server's engine for browsers. The bundle imports the client's modules instead of including them, so that
+ * a page has one `Match` class and one `GamemeshError`.
  */
 async function bundleLocalPlay() {
   const shims = join(root, 'src/local/node-shims.ts')

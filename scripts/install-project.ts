@@ -5,7 +5,10 @@ import { writeProject } from '../src/cli/new/write-project.ts'
 import { version } from '../src/platform/version.ts'
 import { runNpm } from './pinned-node.js'
 
-/** Installs an example that `gamemesh new` created. Git has neither its key nor its packages, so a new project supplies them. */
+/**
+ * Installs an example that `gamemesh new` created.
+ * Git has neither its key nor its packages, so a new project supplies them.
+ */
 export function installProject(folder: string): void {
   const fresh = mkdtempSync(join(tmpdir(), 'gamemesh-example-'))
   try {

@@ -4,7 +4,9 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 
 export const PINNED_VERSION = '26.15.1'
-/** The same range as `engines` in package.json. In earlier versions, the hooks of `gamemesh/register` break CommonJS. */
+/**
+ * The same range as `engines` in package.json. In earlier versions, the hooks of `gamemesh/register` break CommonJS.
+ */
 export const SUPPORTED_VERSIONS = '^22.23 || ^24.14 || >=26'
 
 const BINARY = process.platform === 'win32' ? 'node.exe' : 'node'
@@ -22,7 +24,9 @@ export function pinnedNode(project) {
   return join(project, 'node_modules', '.bin', BINARY)
 }
 
-/** Runs on the project's pinned Node if it has one, because npm skips native packages that do not support its own Node. */
+/**
+ * Runs on the project's pinned Node if it has one, because npm skips native packages that do not support its own Node.
+ */
 export function runNpm(args, options) {
   const PATH = dirname(pinnedNode(options.cwd)) + delimiter + process.env.PATH
   // A nested npm rejects an inherited `allow-scripts` setting.
@@ -51,12 +55,13 @@ export function downloadPinnedNode(project) {
 }
 
 /**
- * Replaces this process with another Node. Where `execve` is unavailable, it runs a child process instead, forwards signals
- * to it, and exits the same way the child does. Never resolves.
+ * Replaces this process with another Node. Where `execve` is unavailable, it runs a child process instead, forwards
+ * signals to it, and exits the same way the child does. Never resolves.
  */
 export function execNode(node, args) {
   if (process.execve && process.platform !== 'win32') process.execve(node, [node, ...args], process.env)
-  // The IPC channel carries no messages. It closes when this process dies, even from SIGKILL, which lets the child stop too.
+  // The IPC channel carries no messages.
+  // It closes when this process dies, even from SIGKILL, which lets the child stop too.
   const child = spawn(node, args, { stdio: ['inherit', 'inherit', 'inherit', 'ipc'] })
   const forward = (signal) => {
     // On Windows, the console sends Ctrl-C to the child too, and `kill` would interrupt its graceful shutdown.

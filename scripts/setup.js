@@ -1,6 +1,6 @@
-// Downloads Node if this one is too old, installs the dependencies if package-lock.json has changed, and rebuilds `dist` if
-// a source file has changed. A server that runs from `dist` uses 30 MB less memory than one that strips types at startup.
-// With `--to-run`, any supported Node is recent enough. This script itself must run on Node 20.
+// Downloads Node if this one is too old, installs the dependencies if package-lock.json has changed, and rebuilds
+// `dist` if a source file has changed. A server that runs from `dist` uses 30 MB less memory than one that strips types
+// at startup. With `--to-run`, any supported Node is recent enough. This script itself must run on Node 20.
 import { execFileSync } from 'node:child_process'
 import {
   copyFileSync,

@@ -1,5 +1,5 @@
-// `npm run dev` loads this file first. `node --watch` watches only the modules that its own process loads. That excludes
-// the rules, which are bundled, and the servers' code, which runs in child processes.
+// `npm run dev` loads this file first. `node --watch` watches only the modules that its own process loads.
+// That excludes the rules, which are bundled, and the servers' code, which runs in child processes.
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { rulesFiles } from '../src/backend/rules-vm/bundle-rules.ts'

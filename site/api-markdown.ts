@@ -9,7 +9,9 @@ import {
   type SomeType,
 } from 'typedoc'
 
-/** The variable that the guides use for each type. Its members are titled as they are called, such as `match.move()`. */
+/**
+ * The variable that the guides use for each type. Its members are titled as they are called, such as `match.move()`.
+ */
 const VARIABLES: Readonly<Record<string, string>> = {
   Gamemesh: 'client.',
   GameSession: 'session.',

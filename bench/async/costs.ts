@@ -55,7 +55,10 @@ export async function measureLive(deployment: Deployment, { seconds }: AsyncOpti
   ]
 }
 
-/** Measures the most expensive move: no server has the match in memory, and its reminder is renewed before the next move. */
+/**
+ * Measures the most expensive move: no server has the match in memory, and its reminder is renewed before
+ * the next move.
+ */
 export async function measureMoves(deployment: Deployment): Promise<Check[]> {
   using pair = await new Pair(deployment).connect()
   const matchIds = await pair.startAsyncMatches(MATCHES, { firstTurnMs: FIRST_TURN_MS })

@@ -17,7 +17,9 @@ interface Webhook {
 
 export type Deployment = Awaited<ReturnType<typeof startDeployment>>
 
-/** Starts two servers on Cassandra, behind a proxy that counts statements. Both have players, and they share the sweeps. */
+/**
+ * Starts two servers on Cassandra, behind a proxy that counts statements. Both have players, and they share the sweeps.
+ */
 export async function startDeployment(directory: string) {
   await using stack = new AsyncDisposableStack()
   const notifiedMatchIds = new Set<string>()

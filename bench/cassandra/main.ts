@@ -1,4 +1,5 @@
-// `npm run bench -- cassandra` measures what players cost on a warm Cassandra node, and whether that cost grows. See bench/README.md.
+// `npm run bench -- cassandra` measures what players cost on a warm Cassandra node, and whether that cost grows.
+// See bench/README.md.
 import { writeFileSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { join } from 'node:path'

@@ -17,7 +17,9 @@ const FLOOD_MS = 15_000
 const PAUSE_MS = 9_000
 const ACCOUNTS = 10
 const ACCOUNT_INTERVAL_MS = 1_500
-/** Honest guests at the flood's address have only their reserves. They move at the pace that the sizing guide assumes. */
+/**
+ * Honest guests at the flood's address have only their reserves. They move at the pace that the sizing guide assumes.
+ */
 const NEIGHBORS = 5
 const NEIGHBOR_INTERVAL_MS = 8_000
 const TARGET_MS = 2_000
@@ -46,7 +48,8 @@ export async function* measureDistantRegion(options: DistantOptions): AsyncGener
   )
   const neighbors = await Promise.all(Array.from({ length: NEIGHBORS }, () => region.addNeighbor()))
   await Promise.all(accounts.map((player) => region.openSocket(player, sockets)))
-  // The neighbors watch their matches, as a client does. The accounts do not, so each of their moves also reads its row.
+  // The neighbors watch their matches, as a client does.
+  // The accounts do not, so each of their moves also reads its row.
   for (const player of neighbors) reopenMatches(await region.openSocket(player, sockets), [player.matchId])
 
   async function play(flood: Flood | undefined): Promise<TimedMove[]> {

@@ -1,4 +1,5 @@
-// `npm run bench -- contention [burst] [floods] [sites] [clock] [abuse] [distant]` measures what concurrent requests cost other players.
+// `npm run bench -- contention [burst] [floods] [sites] [clock] [abuse] [distant]` measures what concurrent requests
+// cost other players.
 import { parseArgs } from 'node:util'
 import { createReport, type Row } from '../matches/report.ts'
 import { measureAbuse } from './abuse.ts'

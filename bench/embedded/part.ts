@@ -14,7 +14,9 @@ const WARM_UP_STEP_SECONDS = 2
 /** The servers that handle a load. The first one receives the requests. */
 type Servers = readonly [ServerProcess, ...ServerProcess[]]
 
-/** Compares the CPU time of a durable start on the embedded store with that of bare Express, with and without a proxy. */
+/**
+ * Compares the CPU time of a durable start on the embedded store with that of bare Express, with and without a proxy.
+ */
 export const embedded: Part = async ({ directory, rounds, seconds }) => {
   assertWrkInstalled()
   await using cluster = new Cluster(directory, { MATCH_QUEUES: '' })

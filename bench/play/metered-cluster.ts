@@ -18,14 +18,18 @@ const SETTLE_MS = 3_000
 const SHORT_TURN_MS = 1_000
 /** Covers the time after a timer in which another server could also try to fire it. */
 const AFTER_TIMER_MS = 1_500
-/** Two such moves fill a chunk exactly as 22 moves with one entry do, so the log has as many pages as in a real game. */
+/**
+ * Two such moves fill a chunk exactly as 22 moves with one entry do, so the log has as many pages as in a real game.
+ */
 const ENTRIES_PER_FILLING_MOVE = 11
 /** Each of the two players stays below five moves per second. */
 const FILLING_INTERVAL_MS = 110
 /** Omits what a server without players also sends: its lease, its store probe, its settings and its session count. */
 const PLAYER_STATEMENTS =
   /^(?!\w+ servers$|PROBE |SELECT (cluster_values|match_cursors|settings|active_session))/
-/** Includes the polls of a match. Subtracting their idle rate would understate the cost, because moves replace polls. */
+/**
+ * Includes the polls of a match. Subtracting their idle rate would understate the cost, because moves replace polls.
+ */
 const MOVE_STATEMENTS = new RegExp(`${PLAYER_STATEMENTS.source}(?!.*session)`)
 
 interface Traffic {

@@ -16,7 +16,10 @@ const CONCURRENCY = 128
 const range = (length: number) => Array.from({ length }, (_, index) => index)
 const randomBelow = (limit: number) => Math.floor(Math.random() * limit)
 
-/** A game in which only the best 1,000 players are active. That is the worst case, because every score changes the index. */
+/**
+ * A game in which only the best 1,000 players are active.
+ * That is the worst case, because every score changes the index.
+ */
 export class Game {
   readonly #keyspace: TestKeyspace
   readonly #client: cassandra.Client

@@ -1,4 +1,5 @@
-// Loaded into each server with `--import`. It reports when the server listens, because a poll would wait behind the players.
+// Loaded into each server with `--import`.
+// It reports when the server listens, because a poll would wait behind the players.
 import { subscribe } from 'node:diagnostics_channel'
 import type { AddressInfo, Server } from 'node:net'
 

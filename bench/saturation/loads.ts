@@ -63,7 +63,9 @@ export async function saturate(running: RunningSystem, seconds: number): Promise
   return round
 }
 
-/** Sends moves on a schedule. Latency counts from when a move was due, so that a slow server cannot reduce its own load. */
+/**
+ * Sends moves on a schedule. Latency counts from when a move was due, so that a slow server cannot reduce its own load.
+ */
 export async function play(running: RunningSystem, seconds: number): Promise<PacedRound> {
   const inFlight = new Map<Table, Promise<void>>()
   let latenciesMs: number[] = []

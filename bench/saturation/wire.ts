@@ -1,5 +1,5 @@
-// Minimal HTTP and WebSocket clients. A complete client needs more CPU time per message than the fastest server does, so it
-// would saturate first. All data is handled as Latin-1 strings, in which a character is a byte.
+// Minimal HTTP and WebSocket clients. A complete client needs more CPU time per message than the fastest server does,
+// so it would saturate first. All data is handled as Latin-1 strings, in which a character is a byte.
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 

@@ -31,7 +31,9 @@ export class Client {
     }
   }
 
-  /** Plays a user's second session. The rounds count only once it is older than the TTL and depends on its heartbeats. */
+  /**
+   * Plays a user's second session. The rounds count only once it is older than the TTL and depends on its heartbeats.
+   */
   async playOldSession(rounds: number, ttlMs: number): Promise<void> {
     const userId = randomUUID()
     await this.#exit(await this.#start(userId))

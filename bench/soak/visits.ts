@@ -15,7 +15,9 @@ const THINKING_MS = 2_000
 
 type Pair = readonly [GameSession, GameSession]
 
-/** Pairs of new players who arrive at a fixed rate, watch, play, score and leave. Meanwhile, random sockets are dropped. */
+/**
+ * Pairs of new players who arrive at a fixed rate, watch, play, score and leave. Meanwhile, random sockets are dropped.
+ */
 export class Visits implements Disposable {
   readonly counts = { started: 0, finished: 0, droppedSockets: 0 }
   readonly #servers: readonly ServerProcess[]

@@ -1,4 +1,5 @@
-// A trading card game whose state has a given size. Each card has its own text, and a player sees just under half of them.
+// A trading card game whose state has a given size.
+// Each card has its own text, and a player sees just under half of them.
 import type { RulesContext, RulesEvent, RulesOutcome } from '../../src/backend/index.ts'
 
 const WORDS =

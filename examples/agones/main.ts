@@ -8,7 +8,9 @@ import type { Allocation } from '../colyseus/hosted-match.ts'
 
 /** This is shorter than the queue's `allocator_timeout_seconds`, which is 5 by default. */
 const AGONES_TIMEOUT_MS = 4_000
-/** Agones responds with 429 if no GameServer is ready, and with 409 if concurrent requests compete for the same ones. */
+/**
+ * Agones responds with 429 if no GameServer is ready, and with 409 if concurrent requests compete for the same ones.
+ */
 const NO_CAPACITY = [429, 409]
 
 const webhook = new Webhook(requireEnv('MATCH_WEBHOOK_SECRET'))

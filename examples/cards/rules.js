@@ -61,7 +61,8 @@ export function view(state, me) {
 }
 
 /**
- * `gamemesh playtest` chooses from these moves. A player who can play may also draw, but games would drag on if players drew at random.
+ * `gamemesh playtest` chooses from these moves.
+ * A player who can play may also draw, but games would drag on if players drew at random.
  * @type {(seen: ReturnType<typeof view>, me: string) => Move[]}
  */
 export function moves({ turn, playable }, me) {

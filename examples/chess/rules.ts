@@ -21,7 +21,9 @@ import { readTimeControl } from './shared/time-controls.ts'
 const FORFEIT_MS = 60_000
 /** Keeps the state within 16 KiB. The longest tournament games are less than half as long. */
 export const MAX_HALF_MOVES = 1200
-/** Stands in for a user ID in the state and the result. No player can have it, because a user ID cannot contain a tab. */
+/**
+ * Stands in for a user ID in the state and the result. No player can have it, because a user ID cannot contain a tab.
+ */
 const COMPUTER_ID = '\tcomputer'
 /** The computer accepts a draw when it is two pawns behind. */
 const MAX_SCORE_FOR_DRAW = -200

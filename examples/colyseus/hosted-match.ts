@@ -5,7 +5,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 const LOCAL_URLS = 'http://localhost:8080,http://localhost:8081,http://localhost:8082'
 /** List servers in several regions. A game server that can reach none of them counts as failed. */
 const GAMEMESH_URLS = (process.env['GAMEMESH_URLS'] ?? LOCAL_URLS).split(',')
-/** Keep this well below `server_timeout_seconds`, so that a frozen Gamemesh server does not make this server look silent. */
+/**
+ * Keep this well below `server_timeout_seconds`, so that a frozen Gamemesh server does not make this
+ * server look silent.
+ */
 const REQUEST_TIMEOUT_MS = 3_000
 const RETRY_DELAY_MS = 1_000
 const READ_DELAY_MS = 200
@@ -54,8 +57,8 @@ export class HostedMatch {
   async authenticate(joinToken: unknown): Promise<Member | undefined> {
     if (typeof joinToken !== 'string') return undefined
     if (!this.#findMember(joinToken)) {
-      // The token may belong to a replacement. Unknown tokens share one delayed read. Otherwise, forged tokens could use
-      // up this server's rate limit and block its heartbeats.
+      // The token may belong to a replacement. Unknown tokens share one delayed read.
+      // Otherwise, forged tokens could use up this server's rate limit and block its heartbeats.
       this.#reading ??= sleep(READ_DELAY_MS)
         .then(() => this.#send('GET', ''))
         .catch(console.warn)
@@ -70,7 +73,10 @@ export class HostedMatch {
     await this.#send('POST', '/ready', { server })
   }
 
-  /** Call this or `save` at least three times per `server_timeout_seconds`. Otherwise, one player's report can replace this server. */
+  /**
+   * Call this or `save` at least three times per `server_timeout_seconds`.
+   * Otherwise, one player's report can replace this server.
+   */
   async heartbeat(): Promise<void> {
     await this.#send('POST', '/heartbeat', {})
   }

@@ -2,7 +2,10 @@ import { variables } from '../../src/backend/config/variables.ts'
 
 export const COMPOSE_SETTINGS_FILE = 'deploy/compose/settings.env'
 
-/** These describe one server, its files or its connection to the store, so a value for `npm start` is wrong in a container. */
+/**
+ * These describe one server, its files or its connection to the store, so a value for `npm start` is wrong
+ * in a container.
+ */
 const PER_SERVER =
   /^(HOST|PORT|REGION|IS_MAIN|INSTANCE_ID|MESH_ADDRESS|STORAGE|MATCH_QUEUES|\w+_DIR|\w+_URL|REGION_LOCATION|CASSANDRA_(HOSTS|USERNAME|PASSWORD|LOCAL_DC|REPLICATION|TLS\w*))$/
 

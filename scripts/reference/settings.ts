@@ -1,12 +1,14 @@
 import type { Spec } from 'envalid'
 import { type VariableName, variableGroups } from '../../src/backend/config/variables.ts'
-import { flagName } from '../../src/cli/flags.ts'
+import { flagName, wrapText } from '../../src/cli/flags.ts'
 import type { Settings } from '../../src/platform/config/settings.ts'
 import { blocks, code, linkPages, table } from './markdown.ts'
 import { RUSSIAN } from './settings.ru.ts'
 
 type Language = 'en' | 'ru'
 type Bilingual = Readonly<Record<Language, string>>
+
+const COMMENT_COLUMNS = 120
 
 const SCOPES: Readonly<Record<keyof typeof variableGroups, Bilingual>> = {
   common: { en: 'every server', ru: 'все серверы' },
@@ -95,12 +97,13 @@ const ENV_EXAMPLE_HEAD = `# Configuration for one Gamemesh server. Copy this fil
 export function envExample(): string {
   const entries = describeVariables().map(({ name, scope, description, whenUnset, defaultValue = '' }) => {
     const servers = scope === 'common' ? '' : ` (${SCOPES[scope].en})`
-    const unset = whenUnset ? `# Default: ${withoutMarkup(whenUnset)}\n` : ''
-    return `# ${withoutMarkup(description)}${servers}\n${unset}#${name}=${defaultValue}\n`
+    const unset = whenUnset ? toComment(`Default: ${whenUnset}`) : ''
+    return `${toComment(description + servers)}${unset}#${name}=${defaultValue}\n`
   })
   return [ENV_EXAMPLE_HEAD, ...entries].join('\n')
 }
 
-function withoutMarkup(markdown: string): string {
-  return markdown.replaceAll('`', '')
+function toComment(markdown: string): string {
+  const lines = wrapText(markdown.replaceAll('`', ''), COMMENT_COLUMNS - '# '.length)
+  return lines.map((line) => `# ${line}\n`).join('')
 }

@@ -8,8 +8,8 @@ export interface Release {
 }
 
 /**
- * The files that repeat the version, apart from package-lock.json, which npm updates. The npm packages get their version
- * from the root package.json when they are built.
+ * The files that repeat the version, apart from package-lock.json, which npm updates.
+ * The npm packages get their version from the root package.json when they are built.
  */
 export const VERSIONED_FILES = [
   'packages/csharp/package.json',

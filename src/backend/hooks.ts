@@ -44,7 +44,8 @@ export interface StartAttempt {
 
 /**
  * Runs before every ticket is created, including retries and the tickets that your backend creates. It can reject the
- * request as `BeforeStart` does, or return the `skill`, `data` and `profile` that the ticket gets instead of the caller's.
+ * request as `BeforeStart` does, or return the `skill`, `data` and `profile` that the ticket gets instead
+ * of the caller's.
  */
 export type BeforeTicket = (ticket: TicketAttempt) => TicketChanges | void | Promise<TicketChanges | void>
 
@@ -68,7 +69,9 @@ export interface TicketChanges {
   readonly skill?: number
   /** Up to 256 bytes of JSON. */
   readonly data?: unknown
-  /** Up to 256 bytes of JSON. Unless you return a profile, the player can replace theirs in a lobby without this hook. */
+  /**
+   * Up to 256 bytes of JSON. Unless you return a profile, the player can replace theirs in a lobby without this hook.
+   */
   readonly profile?: unknown
 }
 

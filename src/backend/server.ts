@@ -34,8 +34,8 @@ export interface RouteContext {
    */
   readonly shedLoad: RouteMiddleware
   /**
-   * Reads and updates sessions in any region, with `find`, `listByUser`, `listActive`, `countActive`, `listRelocations`,
-   * `keepAlive`, `exit` and `eraseUser`. Pass `res.locals.context` to each method.
+   * Reads and updates sessions in any region, with `find`, `listByUser`, `listActive`, `countActive`,
+   * `listRelocations`, `keepAlive`, `exit` and `eraseUser`. Pass `res.locals.context` to each method.
    */
   readonly sessions: Omit<SessionsPort, 'relocate'>
 }
@@ -68,8 +68,8 @@ const CLUSTER_WORKER_ERROR =
   "a server cannot run as a node:cluster worker, which is what PM2's cluster mode (-i) starts; use fork mode, and give each server its own PORT (see docs/operate/one-server.md)"
 
 /**
- * Opens the store and builds the Express app. If Cassandra is down, it waits for `STORAGE_WAIT_SECONDS`, or until `signal` aborts.
- * On failure, it closes everything that it has opened.
+ * Opens the store and builds the Express app. If Cassandra is down, it waits for `STORAGE_WAIT_SECONDS`, or until
+ * `signal` aborts. On failure, it closes everything that it has opened.
  */
 export async function createServer<Game = unknown>(
   config: ServerConfig,

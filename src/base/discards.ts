@@ -32,7 +32,10 @@ export function createDiscardReporter(
   }
 }
 
-/** Names a stored record in logs and commands, such as `tickets/ann%20lee`. The name is safe to print and to paste into a shell. */
+/**
+ * Names a stored record in logs and commands, such as `tickets/ann%20lee`.
+ * The name is safe to print and to paste into a shell.
+ */
 export function recordName(table: string, ...keys: readonly (string | Uint8Array)[]): string {
   return [table, ...keys].map(percentEncode).join('/')
 }

@@ -8,7 +8,9 @@ export function between(random: RandomStream, low: number, high: number): number
   return low + random.next() * (high - low)
 }
 
-/** Returns the delay after this many failures in a row. It doubles up to `maxMs`, and jitter removes up to half of it. */
+/**
+ * Returns the delay after this many failures in a row. It doubles up to `maxMs`, and jitter removes up to half of it.
+ */
 export function backoffMs(random: RandomStream, failures: number, firstMs: number, maxMs: number): number {
   const delayMs = Math.min(firstMs * 2 ** (failures - 1), maxMs)
   return between(random, delayMs / 2, delayMs)

@@ -15,7 +15,10 @@ export interface Runtime {
    * corrected, so do not use it to measure durations.
    */
   wallNowMs(): number
-  /** Returns how far `wallNowMs` may be ahead after a jump. Subtract it before deleting data, because that cannot be undone. */
+  /**
+   * Returns how far `wallNowMs` may be ahead after a jump.
+   * Subtract it before deleting data, because that cannot be undone.
+   */
   clockUncertaintyMs(): number
   /** Lets a server that knows the store's time overrule the system clock. */
   readonly clock: Pick<SteadyClock, 'systemLeadMs' | 'correct' | 'followJump'>
@@ -120,7 +123,10 @@ export async function every<T>(
   }
 }
 
-/** Decides which work goes first when the store is overloaded. `move` is for the moves and timers that may wait for long. */
+/**
+ * Decides which work goes first when the store is overloaded.
+ * `move` is for the moves and timers that may wait for long.
+ */
 export type Priority = 'move' | 'high' | 'normal' | 'low'
 
 /** A deadline carries these because every store and network call already receives it. */

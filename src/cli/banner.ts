@@ -33,7 +33,10 @@ export async function announceRegions({ listRegions, wait, print }: BannerDeps):
   }
 }
 
-/** Prints the console and API URLs once this server offers regions to players. The polling does not keep the process alive. */
+/**
+ * Prints the console and API URLs once this server offers regions to players.
+ * The polling does not keep the process alive.
+ */
 export function printBannerWhenReady(config: ServerConfig, port: number): void {
   const url = config.playerUrl ?? `http://localhost:${port}`
   void announceRegions({

@@ -273,6 +273,6 @@ function flagHelp(name: string, flag: Flag): string {
   return head.length < FLAG_WIDTH ? `${head.padEnd(FLAG_WIDTH)}${lines}` : `${head}${indent}${lines}`
 }
 
-function wrapText(text: string, width: number): string[] {
+export function wrapText(text: string, width: number): string[] {
   return text.match(new RegExp(`\\S.{0,${width - 1}}(?=\\s|$)`, 'g')) ?? []
 }

@@ -18,8 +18,8 @@ export interface ServeOptions<Game = unknown> extends ServerOptions<Game> {
 }
 
 /**
- * Runs a server as `gamemesh serve` does: it reads `.env`, tunes V8, prints startup errors, and shuts down on SIGTERM or
- * SIGINT. Resolves when the server has stopped or failed to start. The process then exits within 3 seconds.
+ * Runs a server as `gamemesh serve` does: it reads `.env`, tunes V8, prints startup errors, and shuts down on SIGTERM
+ * or SIGINT. Resolves when the server has stopped or failed to start. The process then exits within 3 seconds.
  *
  * @example
  * ```ts

@@ -9,8 +9,8 @@ export class GamemeshError extends Error {
 
   /**
    * A server error code, such as `active_session_exists`, or one of the client's codes: `invalid_argument`,
-   * `unsupported_runtime`, `unreachable`, `unexpected_response`, `ticket_timed_out`, `ticket_canceled`, `ticket_rejected`,
-   * `session_ended`, `outcome_unknown` or `unexpected_exception`.
+   * `unsupported_runtime`, `unreachable`, `unexpected_response`, `ticket_timed_out`, `ticket_canceled`,
+   * `ticket_rejected`, `session_ended`, `outcome_unknown` or `unexpected_exception`.
    */
   declare readonly code: string
   /** The HTTP status, if the error came from a server. */

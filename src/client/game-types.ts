@@ -35,7 +35,9 @@ export type SpectatedStateOf<Game> = Game extends { spectate: Returning<infer Vi
   ? View
   : Declared<Game, 'state'>
 
-/** What the rules' `moves` lists, or the declared `move`. `reduce` cannot provide it, because it accepts any JSON value. */
+/**
+ * What the rules' `moves` lists, or the declared `move`. `reduce` cannot provide it, because it accepts any JSON value.
+ */
 export type MoveOf<Game> = Game extends { moves: Returning<readonly (infer Move)[]> }
   ? Move
   : Declared<Game, 'move'>

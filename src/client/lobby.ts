@@ -9,7 +9,9 @@ export interface MatchPlayer<Profile = unknown> {
   readonly userId: string
   /** An index into `match.teams`. */
   readonly team: number
-  /** Null by default. A modified client can send any JSON value, so check what you read, and never insert it as HTML. */
+  /**
+   * Null by default. A modified client can send any JSON value, so check what you read, and never insert it as HTML.
+   */
   readonly profile: Profile | null
   /** Always true in a public match. */
   readonly ready: boolean

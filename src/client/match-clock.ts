@@ -39,7 +39,9 @@ export class MatchClock {
     return resumesInMs >= MIN_PAUSE_MS && performance.now() < atMs + resumesInMs
   }
 
-  /** `requestedAtMs` is the monotonic time of the HTTP request. Socket messages have none, because they arrive in order. */
+  /**
+   * `requestedAtMs` is the monotonic time of the HTTP request. Socket messages have none, because they arrive in order.
+   */
   apply({ now_ms: nowMs, resumes_in_ms: resumesInMs = 0 }: ClockReading, requestedAtMs?: number): void {
     if (nowMs === undefined || this.#stoppedAtMs !== undefined) return
 

@@ -2,7 +2,10 @@ import type { GameTypes, LogDataOf, ProfileOf, ResultOf, ServerOf, StateOf } fro
 import type { MatchPlayer } from './lobby.ts'
 import type { LogEntry } from './match-log.ts'
 
-/** The events that you can listen for with `Match.on()`. Except for `log`, a new listener first receives the current value. */
+/**
+ * The events that you can listen for with `Match.on()`.
+ * Except for `log`, a new listener first receives the current value.
+ */
 export interface MatchEvents<Game extends GameTypes = GameTypes> {
   /**
    * The state, `turn` or `pendingMoves` changed, or a member left. With rules, `state` is this player's view. The state
@@ -29,14 +32,18 @@ export interface MatchEvents<Game extends GameTypes = GameTypes> {
     /** Why the match is a lobby again. The host can call `start()` once more. */
     readonly startError: 'no_capacity' | 'rejected' | 'allocation_failed' | 'member_left' | undefined
   }
-  /** The match has started. A lobby fires this event after the host's `start()`, and any other match fires it at once. */
+  /**
+   * The match has started. A lobby fires this event after the host's `start()`, and any other match fires it at once.
+   */
   started: { readonly region: string }
   /**
    * The game should connect to this game server. The event fires again after a failover. If a call to
    * `reportUnreachable()` does not trigger a failover, the event fires again 2 s after that call.
    */
   server: { readonly server: ServerOf<Game>; readonly joinToken: string; readonly epoch: number }
-  /** The match is waiting for a game server, after a lobby's start or a failure. `capacity` means that none is free yet. */
+  /**
+   * The match is waiting for a game server, after a lobby's start or a failure. `capacity` means that none is free yet.
+   */
   placing: { readonly waitingFor: 'server' | 'capacity' }
   /**
    * The match is over for this player. `reason` is one of:

@@ -92,7 +92,9 @@ export class Scores {
     return false
   }
 
-  /** Returns 0 if the server's time is unknown. The server responds to that stamp with its time and the stored stamp. */
+  /**
+   * Returns 0 if the server's time is unknown. The server responds to that stamp with its time and the stored stamp.
+   */
   #nextStamp(): number {
     if (!this.#clock) return 0
     const { serverMs, monotonicMs, wallMs } = this.#clock

@@ -89,7 +89,10 @@ export class SpectatedMatch<Game extends GameTypes = GameTypes> {
     return this.#snapshot.away
   }
 
-  /** The ID of the rematch, once a player has offered one. Polling stops at the end, so call `spectate()` again to check. */
+  /**
+   * The ID of the rematch, once a player has offered one.
+   * Polling stops at the end, so call `spectate()` again to check.
+   */
   get rematchId(): string | undefined {
     return this.#snapshot.rematch_id
   }

@@ -15,7 +15,10 @@ export interface PlayOptions<Profile = unknown> {
    * same list.
    */
   readonly party?: readonly string[]
-  /** Up to 256 bytes of JSON for your rules, allocator and webhook, such as the player's character. Other players cannot see it. */
+  /**
+   * Up to 256 bytes of JSON for your rules, allocator and webhook, such as the player's character.
+   * Other players cannot see it.
+   */
   readonly data?: unknown
   /** Up to 256 bytes of JSON that every member and spectator sees, such as the player's name. */
   readonly profile?: Profile

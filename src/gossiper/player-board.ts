@@ -25,7 +25,9 @@ export interface BoardOptions<V> {
   readonly maxPlayers?: number
   /** Called whenever a player is added or changed. */
   readonly onChanged?: (id: string) => void
-  /** Called for each record from a peer or the journal that cannot be stored. `detail` names the player and the reason. */
+  /**
+   * Called for each record from a peer or the journal that cannot be stored. `detail` names the player and the reason.
+   */
   readonly onSkipped?: (detail: string) => void
 }
 
@@ -178,8 +180,8 @@ export class PlayerBoard<V> {
   }
 
   /**
-   * Merges a value from the mesh. Returns its timestamp if the write is new to this node. The size limit does not apply,
-   * because the mesh already has all the siblings, and the next update must know them to replace them.
+   * Merges a value from the mesh. Returns its timestamp if the write is new to this node. The size limit does not
+   * apply, because the mesh already has all the siblings, and the next update must know them to replace them.
    */
   #receive(id: string, value: V): bigint | undefined {
     const merged = this.#mergeIfNew(id, value)

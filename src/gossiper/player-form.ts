@@ -125,7 +125,9 @@ export function describePlayer(id: string, problem: string): string {
   return `player ${JSON.stringify(id.slice(0, MAX_QUOTED_ID_LENGTH))} ${problem}`
 }
 
-/** A state is parsed in parts of about this length, because parsed JSON can use 200 times as much memory as its source. */
+/**
+ * A state is parsed in parts of about this length, because parsed JSON can use 200 times as much memory as its source.
+ */
 const PART_LENGTH = 16 * 1024
 /** Many times the length of any valid player. */
 const MAX_PART_LENGTH = 256 * 1024

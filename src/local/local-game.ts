@@ -26,7 +26,8 @@ import { createSeat, withClientErrors } from './seat.ts'
 import { type Setup, toSetup } from './setup.ts'
 
 /**
- * Runs your rules on this device, one match at a time. The player can read and edit the match, so never trust its result.
+ * Runs your rules on this device, one match at a time.
+ * The player can read and edit the match, so never trust its result.
  *
  * @example
  * ```ts

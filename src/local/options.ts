@@ -2,7 +2,9 @@ import type { RulesPlayer } from '../backend/matches/rules/rules.ts'
 import type { OnTask } from '../backend/matches/tasks/on-task.ts'
 import type { GamemeshError } from '../client/errors.ts'
 
-/** The second argument of `new LocalGame()`. A resumed match keeps the players, settings and seed that it began with. */
+/**
+ * The second argument of `new LocalGame()`. A resumed match keeps the players, settings and seed that it began with.
+ */
 export interface LocalOptions<Game = unknown> {
   /** The people at this device. Unless you set their teams, they join the queue's teams in turn. */
   readonly players: readonly LocalPlayer[]

@@ -11,8 +11,8 @@ import { parseGame, type SavedGame, serializeGame } from './saved-game.ts'
  * overwrite the moves that she makes in the second. `localStorage` has no atomic update, so the tabs cannot safely take
  * turns. Instead, the tab that opened the game last owns it, and the other one stops.
  *
- * The owner's ID has its own key, so that opening a game never writes the save. If the first tab saves a move just as the
- * second one opens, the second tab finds that the save is not the one that it has read, and stops too.
+ * The owner's ID has its own key, so that opening a game never writes the save. If the first tab saves a move just as
+ * the second one opens, the second tab finds that the save is not the one that it has read, and stops too.
  *
  * A browser needs a few milliseconds to show one tab's write to another. Only a script can open a game and move in two
  * tabs within that time. One of its moves is then lost, and at least one tab stops with the same error.

@@ -24,8 +24,8 @@ function readLoopTimes(): LoopTimes {
 }
 
 /**
- * Measures how long the event loop has been blocked by its own work. A frozen process uses no CPU time, so a freeze does
- * not count. Neither does a busy loop with short turns, which still handles I/O promptly.
+ * Measures how long the event loop has been blocked by its own work. A frozen process uses no CPU time, so a freeze
+ * does not count. Neither does a busy loop with short turns, which still handles I/O promptly.
  *
  * Work takes longer in a process that gets only part of a core. With a tenth of a core, a garbage collection of 400 ms
  * blocks the loop for 4 seconds. That is overload, and must not stop the match clocks as a freeze does. A long turn

@@ -1,6 +1,7 @@
 /**
- * Returns a function that reports how long the process has been working since this call. A frozen or starved process uses
- * no CPU time, so that time does not count. All threads count, because the event loop can wait for the rules' thread.
+ * Returns a function that reports how long the process has been working since this call.
+ * A frozen or starved process uses no CPU time, so that time does not count.
+ * All threads count, because the event loop can wait for the rules' thread.
  */
 export function startCpuTimer(): () => number {
   const startMs = performance.now()

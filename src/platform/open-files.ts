@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 
-/** The server keeps this many for itself: about 160 listeners and files, and its connections to the store and to peers. */
+/**
+ * The server keeps this many for itself: about 160 listeners and files, and its connections to the store and to peers.
+ */
 export const RESERVED_FILES = 384
 const MIN_CLIENT_SOCKETS = 64
 

@@ -60,8 +60,8 @@ export function totalSessions(regions: readonly ConsoleRegion[]): number | undef
 }
 
 /**
- * Counts each region's sessions while demo players are online. A region updates its own count only every few seconds, so
- * that count is used only if the cluster has more sessions than the demo has players.
+ * Counts each region's sessions while demo players are online. A region updates its own count only every few seconds,
+ * so that count is used only if the cluster has more sessions than the demo has players.
  */
 export function sessionsByRegion(
   regions: readonly ConsoleRegion[],

@@ -3,7 +3,9 @@ import { explainProblem, type HealthProblem } from '../backend/regions/health/he
 import { describeEventEn, describeEventRu } from './events.ts'
 import { playersRu, pluralFormRu, pluralize, pluralizeRu, sessionsRu } from './format.ts'
 
-/** The strings that both the console and `gamemesh top` display. The console's other strings are in `web/console/i18n`. */
+/**
+ * The strings that both the console and `gamemesh top` display. The console's other strings are in `web/console/i18n`.
+ */
 export interface SummaryMessages {
   readonly noPlayers: (servers: number) => string
   readonly playersOnline: (players: number, places: string) => string

@@ -30,8 +30,8 @@ export interface RecordedCall extends Partial<Omit<RulesContext, 'random'>> {
 }
 
 /**
- * Repeats one call with a server's checks, and throws a `RulesBugError` if it fails. Returns the new state or the view as
- * `state`, or the `error` that the player would get.
+ * Repeats one call with a server's checks, and throws a `RulesBugError` if it fails.
+ * Returns the new state or the view as `state`, or the `error` that the player would get.
  */
 export async function replayCall(
   rules: string | URL,

@@ -1,6 +1,9 @@
 import { printable } from '../base/printable.ts'
 
-/** The rules have a bug. An `{error}` that they return to a player is not a bug. The message is escaped, because it can quote a move. */
+/**
+ * The rules have a bug. An `{error}` that they return to a player is not a bug.
+ * The message is escaped, because it can quote a move.
+ */
 export class RulesBugError extends Error {
   override readonly name = 'RulesBugError'
 

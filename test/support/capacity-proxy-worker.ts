@@ -128,7 +128,9 @@ function describeQuery(query: string): string {
   return `${/\w+/.exec(query)?.[0]} ${tableName(query)}`
 }
 
-/** The probe of the store uses the statement that saves a cursor. Only the probe has a value that starts with a UUID. */
+/**
+ * The probe of the store uses the statement that saves a cursor. Only the probe has a value that starts with a UUID.
+ */
 function describePrepared(query: string, values: Buffer): string {
   const name = describeQuery(query)
   if (name !== 'UPDATE match_cursors') return name

@@ -21,8 +21,9 @@ const STDOUT = 1
 let previousCall: Promise<unknown> = Promise.resolve()
 
 /**
- * Runs a `gamemesh` command in this process. Calls run one at a time, because each takes over the environment, the working
- * directory and the output. Use `runGamemesh` to test signals, pipes, or a command that runs until it is stopped.
+ * Runs a `gamemesh` command in this process.
+ * Calls run one at a time, because each takes over the environment, the working directory and the output.
+ * Use `runGamemesh` to test signals, pipes, or a command that runs until it is stopped.
  */
 export function callCli(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
   const call = previousCall.then(() => runCaptured(args, options))

@@ -112,7 +112,8 @@ export class ProcessCluster extends Cluster<ServerProcess> {
     { nodeFlags = [], parentFolder, script, entry = ENTRY }: ProcessClusterOptions = {},
   ) {
     super(settings, parentFolder)
-    // A server that sets these flags itself cannot share the compile cache with other processes, and starts much slower.
+    // A server that sets these flags itself cannot share the compile cache with other processes, and
+    // starts much slower.
     this.#args = [...SERVER_V8_FLAGS, ...nodeFlags, ...(script ? [script] : [entry, 'serve'])]
   }
 

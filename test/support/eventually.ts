@@ -8,8 +8,8 @@ const TIMEOUT_MS = 120_000
 type Result<T> = T | undefined | null | false
 
 /**
- * Polls until `check` returns something other than `undefined`, `null` or `false`, and returns that value. A check that throws
- * is retried too, so it can use `expect`. The last error becomes the cause of the timeout.
+ * Polls until `check` returns something other than `undefined`, `null` or `false`, and returns that value.
+ * A check that throws is retried too, so it can use `expect`. The last error becomes the cause of the timeout.
  */
 export async function eventually<T>(what: string, check: () => Result<T> | Promise<Result<T>>): Promise<T> {
   const deadlineMs = performance.now() + TIMEOUT_MS

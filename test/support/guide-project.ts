@@ -33,7 +33,10 @@ export function applyDiff(path: string, diff: string): void {
   writeFileSync(path, text)
 }
 
-/** Copies the starter, and applies each of a guide's code blocks that names a file. The project imports the built packages. */
+/**
+ * Copies the starter, and applies each of a guide's code blocks that names a file.
+ * The project imports the built packages.
+ */
 export function followGuide(guide: string): Disposable & { readonly folder: string } {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'gamemesh-guide-')))
   cpSync(join(ROOT, 'template'), folder, { recursive: true })

@@ -20,7 +20,10 @@ const length = fc
   .tuple(fc.constantFrom(...LENGTHS), fc.integer({ min: -2, max: 2 }))
   .map(([boundary, offset]) => Math.max(0, boundary + offset))
 
-/** Generates any string, including one with lone surrogates. Most are a run of letters with a few hostile characters in it. */
+/**
+ * Generates any string, including one with lone surrogates.
+ * Most are a run of letters with a few hostile characters in it.
+ */
 export const hostileString: fc.Arbitrary<string> = fc.oneof(
   { weight: 1, arbitrary: fc.constantFrom('', '__proto__', 'constructor') },
   {

@@ -7,7 +7,9 @@ export interface ManualRuntime {
   readonly runtime: Runtime
   /** Advances time and runs every timer that becomes due. */
   readonly advance: (ms: number) => Promise<void>
-  /** Advances time while the process is suspended, which takes no real time. The next `advance` runs the overdue timers. */
+  /**
+   * Advances time while the process is suspended, which takes no real time. The next `advance` runs the overdue timers.
+   */
   readonly freeze: (ms: number) => Promise<void>
   /** Shifts the wall clock without affecting monotonic time. The runtime follows at once, as if the jump had lasted. */
   readonly setClock: (byMs: number) => void

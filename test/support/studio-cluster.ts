@@ -16,9 +16,10 @@ export const reduce = (_state, _event, { players, nowMs }) =>
 export type StudioCluster = Awaited<ReturnType<typeof startStudioCluster>>
 
 /**
- * Starts a loopback server without authentication, and a studio's allocator and webhook receiver. The allocator fails the
- * first epoch of every match. The queue `scarce` has no capacity for a failover, and its webhook always fails. The queue
- * `full` never has capacity, `cards` has rules that open backfill, and the asynchronous `daily` gives its host a day to move.
+ * Starts a loopback server without authentication, and a studio's allocator and webhook receiver. The allocator fails
+ * the first epoch of every match. The queue `scarce` has no capacity for a failover, and its webhook always fails.
+ * The queue `full` never has capacity, `cards` has rules that open backfill, and the asynchronous `daily` gives its
+ * host a day to move.
  */
 export async function startStudioCluster() {
   const serverTokens = new Map<string, string>()

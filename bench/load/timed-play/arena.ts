@@ -39,8 +39,8 @@ export function playerToken(userId: string): string {
 }
 
 /**
- * Starts a protected cluster for timed matches on Cassandra. By default, a duel's first player is in the first region and
- * the second player is in the second region.
+ * Starts a protected cluster for timed matches on Cassandra.
+ * By default, a duel's first player is in the first region and the second player is in the second region.
  */
 export async function startArena(directory: string) {
   await using stack = new AsyncDisposableStack()

@@ -33,7 +33,10 @@ const IDLE_MATCHES = 5
 const LEAD_IN_MS = 8_000
 /** Covers the pause for a failed server and a whole turn after it. */
 const AFTER_REGION_LOSS_SECONDS = 35
-/** Statements per second. The moves alone take 50. It is fixed, so that a build that needs less does not get a smaller store. */
+/**
+ * Statements per second. The moves alone take 50.
+ * It is fixed, so that a build that needs less does not get a smaller store.
+ */
 const STORE_CAPACITY = 107
 const MAX_FAILOVER_WAIT_SECONDS = { killed: 15, frozen: 35 }
 const OVERCHARGE = 'most time taken from a chess clock'

@@ -1,4 +1,5 @@
-// Runs in workerd, with one Durable Object per match. workerd delays outgoing messages until earlier writes are on disk.
+// Runs in workerd, with one Durable Object per match. workerd delays outgoing messages until earlier
+// writes are on disk.
 import { deal, playCard, type State } from '../../play/rules.ts'
 import { view } from '../rules.ts'
 import { authenticate } from './join.ts'

@@ -133,7 +133,10 @@ class Player implements Seat {
     this.#socket?.send(this.#moveMessage)
   }
 
-  /** A match gets few moves in a run. Its first move logs a random amount, so that rows and chunks are as in a long game. */
+  /**
+   * A match gets few moves in a run.
+   * Its first move logs a random amount, so that rows and chunks are as in a long game.
+   */
   #countLogEntries(): number {
     return this.#stateVersion === 1 ? randomInt(1, MAX_LOG_ENTRIES + 1) : 1
   }

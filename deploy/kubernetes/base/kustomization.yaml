@@ -20,7 +20,8 @@ configMapGenerator:
       # Counts the ingress controller. Add one for each load balancer or CDN that also adds to X-Forwarded-For.
       - TRUST_PROXY=1
       # A session expires after 5 minutes without a heartbeat or an open connection. The keyspace stores this value, so
-      # an existing installation must also run `gamemesh settings --apply`. See "Change the session TTL" in docs/operate/kubernetes.md.
+      # an existing installation must also run `gamemesh settings --apply`.
+      # See "Change the session TTL" in docs/operate/kubernetes.md.
       - SESSION_TTL_SECONDS=300
       # Sessions are permanently deleted 30 days after they end. Set it to 0 to keep them forever.
       - SESSION_RETENTION_DAYS=30

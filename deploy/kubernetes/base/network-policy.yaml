@@ -1,4 +1,5 @@
-# Blocks all traffic to and from the servers, except for what is listed here. See "Restrict the network" in docs/operate/kubernetes.md.
+# Blocks all traffic to and from the servers, except for what is listed here.
+# See "Restrict the network" in docs/operate/kubernetes.md.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

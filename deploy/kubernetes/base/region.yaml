@@ -40,8 +40,8 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: mesh, containerPort: 7946 }
-          # A server listens only after Cassandra is up and has the schema. A restart would not help, so this probe waits
-          # for an hour. The server exits by itself on an error that waiting cannot fix.
+          # A server listens only after Cassandra is up and has the schema. A restart would not help, so this probe
+          # waits for an hour. The server exits by itself on an error that waiting cannot fix.
           startupProbe:
             httpGet: { path: /health, port: http }
             periodSeconds: 2

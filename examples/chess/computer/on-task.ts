@@ -14,7 +14,9 @@ export const THREADS = Math.min(4, Math.max(1, availableParallelism() - 1))
 const MAX_WAIT_MS = 20_000
 
 const live = createPool({ minThreads: 1, maxThreads: THREADS })
-/** Daily games have their own thread, so neither kind of game waits for the other. On Linux, it has a lower priority. */
+/**
+ * Daily games have their own thread, so neither kind of game waits for the other. On Linux, it has a lower priority.
+ */
 const daily = createPool({
   minThreads: 0,
   maxThreads: 1,

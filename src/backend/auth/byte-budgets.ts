@@ -1,9 +1,9 @@
 // Limits on the number of requests do not protect the link to the store. One list of 70 large matches reads 10 MB, so a
 // dozen guests could fill the link of a distant region, and everyone's moves there would wait behind their data.
 //
-// A player's request therefore costs the bytes that it reads from and writes to the store, or the size of its response if
-// that is larger. An operation can start while the budget is above zero, and may overdraw it. Each call pays its expected
-// size first, because a thousand calls could otherwise start before the size of the first row is known.
+// A player's request therefore costs the bytes that it reads from and writes to the store, or the size of its response
+// if that is larger. An operation can start while the budget is above zero, and may overdraw it. Each call pays its
+// expected size first, because a thousand calls could otherwise start before the size of the first row is known.
 //
 // What the server reads or sends on its own is free, such as the view that Ann receives after Bob's move. Ann's account
 // pays only for what she has requested, so Bob cannot use up its budget by making moves.
@@ -13,7 +13,10 @@ import { type BucketLimits, TokenBuckets } from '../../base/token-buckets.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { TransferWindows } from './transfer-windows.ts'
 
-/** The buckets count whole KiB. Otherwise, a player could time their rejections to learn the exact size of a secret state. */
+/**
+ * The buckets count whole KiB.
+ * Otherwise, a player could time their rejections to learn the exact size of a secret state.
+ */
 const KIB = 1024
 
 /** The burst covers a player who lists 70 matches of the largest size, fetches and watches 50, and reads a full log. */
@@ -21,28 +24,29 @@ export const ACCOUNT_KIB: BucketLimits = { burstUnits: 32 * 1_024, msPerUnit: 1_
 /** A quarter of a link of 100 Mbit/s. A guest who is alone at an address gets the same burst as any other player. */
 export const ADDRESS_KIB: BucketLimits = { ...ACCOUNT_KIB, msPerUnit: 1_000 / (3 * 1_024) }
 /**
- * Moves and other changes use this reserve first. Ann can therefore keep playing after an opponent on her network has used
- * up their address's budget, and a school's ordinary moves do not need that budget at all.
+ * Moves and other changes use this reserve first. Ann can therefore keep playing after an opponent on her network has
+ * used up their address's budget, and a school's ordinary moves do not need that budget at all.
  *
- * Her moves still share a window with the other guests' reserves. One move of the largest size overdraws a reserve, so 100
- * guests can put at most 100 such moves ahead of hers.
+ * Her moves still share a window with the other guests' reserves.
+ * One move of the largest size overdraws a reserve, so 100 guests can put at most 100 such moves ahead of hers.
  */
 export const RESERVE_KIB: BucketLimits = { burstUnits: 96, msPerUnit: 1_000 / 32 }
 
 /**
- * The opponent's turn starts when a move arrives. Without this limit, a player could fill their own window, let their move
- * wait there, and use up that turn. The client sends a rejected move again, with a later arrival time.
+ * The opponent's turn starts when a move arrives. Without this limit, a player could fill their own window, let their
+ * move wait there, and use up that turn. The client sends a rejected move again, with a later arrival time.
  */
 const MAX_CHANGE_WAIT_MS = 1_500
 /**
- * A read that starts just before its deadline times out at once, and leaves the window while the store is still sending its
- * row. If every read waited for that long, the window would limit nothing.
+ * A read that starts just before its deadline times out at once, and leaves the window while the store is still sending
+ * its row. If every read waited for that long, the window would limit nothing.
  */
 const MAX_READ_WAIT_MS = 2_500
 
 /**
- * Each kind of call has its own window, so that a move never waits behind the reads from its address. Ordinary moves use the
- * reserve. The changes beyond it get a small window, because a write costs Cassandra several times as much as a read.
+ * Each kind of call has its own window, so that a move never waits behind the reads from its address.
+ * Ordinary moves use the reserve.
+ * The changes beyond it get a small window, because a write costs Cassandra several times as much as a read.
  */
 export const WINDOWS = {
   read: { maxBytes: 1_024 * KIB, maxWaitMs: MAX_READ_WAIT_MS },
@@ -127,7 +131,10 @@ export class ByteBudgets {
     }
   }
 
-  /** Returns a budget for reads that cost the player nothing. They have a window, because 100 guests can reconnect at once. */
+  /**
+   * Returns a budget for reads that cost the player nothing.
+   * They have a window, because 100 guests can reconnect at once.
+   */
   openFree(payer: Owner): ByteBudget {
     const owner = ownerOf(payer)
     const free: ByteBudget = {

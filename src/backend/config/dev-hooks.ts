@@ -3,7 +3,9 @@ import type { RulesModule } from '../matches/rules/rules-runner.ts'
 import type { Queues } from '../matchmaking/queue.ts'
 
 interface DevHooks {
-  /** Allows guests even when `PLAYER_KEY` is a JWKS URL. This is not a setting, so that production cannot turn it on. */
+  /**
+   * Allows guests even when `PLAYER_KEY` is a JWKS URL. This is not a setting, so that production cannot turn it on.
+   */
   allowsTestPlayers?: boolean
   loadRules?: (path: string) => RulesModule
   onQueueFile?: (path: string, queues: Queues) => void

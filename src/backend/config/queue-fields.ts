@@ -8,8 +8,8 @@ import {
 import { DEFAULT_AWAY_MS } from '../matches/presence/presence.ts'
 import { MAX_SKILL, type WideningLimit } from '../matchmaking/queue.ts'
 
-// `npm run docs:reference` generates docs/reference/queues.md from these fields. If a field has no constant default, end
-// its description with "Default: ...".
+// `npm run docs:reference` generates docs/reference/queues.md from these fields.
+// If a field has no constant default, end its description with "Default: ...".
 
 const MAX_LATENCY_MS = 60_000
 const MAX_WAIT_SECONDS = 3_600

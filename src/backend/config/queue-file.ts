@@ -25,7 +25,8 @@ export interface QueueFile {
 }
 
 /**
- * Reads and validates the MATCH_QUEUES file, and loads its rules modules. Error messages omit URLs, because a URL can contain an API key.
+ * Reads and validates the MATCH_QUEUES file, and loads its rules modules.
+ * Error messages omit URLs, because a URL can contain an API key.
  */
 export function readQueueFile(path: string): QueueFile {
   const invalid = (error: string): QueueFile => ({ queues: new Map(), errors: [error] })

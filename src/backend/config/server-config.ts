@@ -59,7 +59,8 @@ export class ConfigError extends Error {
 }
 
 /**
- * Builds the server configuration from an object such as `process.env`. It reads only GAME_DIR, MATCH_QUEUES and the rules modules.
+ * Builds the server configuration from an object such as `process.env`.
+ * It reads only GAME_DIR, MATCH_QUEUES and the rules modules.
  *
  * @throws `ConfigError` if any variable is invalid.
  */

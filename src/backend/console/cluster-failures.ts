@@ -26,7 +26,9 @@ export interface ClusterFailuresDeps {
   readonly reportDiscard: ReportDiscard
 }
 
-/** Queries the `RecentFailures` of every server, including this one. It caches nothing, so an erasure misses no copy. */
+/**
+ * Queries the `RecentFailures` of every server, including this one. It caches nothing, so an erasure misses no copy.
+ */
 export class ClusterFailures {
   readonly #deps: ClusterFailuresDeps
   readonly #slots = new Semaphore(MAX_QUERIES)
@@ -78,7 +80,10 @@ export class ClusterFailures {
     }
   }
 
-  /** A half-dead server must not block every erasure, so this does not need its response. Its failures expire within a day. */
+  /**
+   * A half-dead server must not block every erasure, so this does not need its response.
+   * Its failures expire within a day.
+   */
   async erase(userId: string, deadline: Deadline): Promise<void> {
     this.#deps.own.erase(userId)
     await this.#query({ type: 'erase', userId }, deadline)

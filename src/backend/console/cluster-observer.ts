@@ -67,7 +67,8 @@ export class ClusterObserver {
   }
 
   /**
-   * Sends the pings, probes and count queries that are due. Call this method several times a second while a console is open.
+   * Sends the pings, probes and count queries that are due.
+   * Call this method several times a second while a console is open.
    */
   poll(): void {
     const { mesh, runtime } = this.#deps

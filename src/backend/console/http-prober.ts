@@ -11,8 +11,8 @@ const MIN_PAUSE_MS = 1_000
 const BACKOFF_FACTOR = 15
 
 /**
- * Checks whether HTTP servers respond, one server at a time. Any status counts, because a third-party server only has to
- * implement `POST /game/start`.
+ * Checks whether HTTP servers respond, one server at a time.
+ * Any status counts, because a third-party server only has to implement `POST /game/start`.
  */
 export class HttpProber {
   readonly #client: Pick<RegionClient, 'send'>

@@ -87,7 +87,9 @@ const clientMessage = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('ping'), nearest: nearestRegions.optional() }),
 ])
 
-/** The response needs the `update_id`. `Moves` checks the other fields, and reports errors without closing the socket. */
+/**
+ * The response needs the `update_id`. `Moves` checks the other fields, and reports errors without closing the socket.
+ */
 const moveEnvelope = z.object({ type: z.literal('move'), update_id: requiredUpdateId })
 
 export type FeedQuery = z.infer<typeof liveQuery>

@@ -75,7 +75,10 @@ export class TopPlayers {
     for (const feed of this.#feeds) this.#sendSnapshot(feed)
   }
 
-  /** Sends one message of changes, if an update is due. The other changes wait for the next update. Called once a second. */
+  /**
+   * Sends one message of changes, if an update is due. The other changes wait for the next update.
+   * Called once a second.
+   */
   tick(nowMs: number): void {
     const sent = this.#sent
     if (!sent || nowMs < this.#sendAtMs) return

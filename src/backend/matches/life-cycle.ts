@@ -191,7 +191,10 @@ export function voidMatch(match: MatchDraft | PlacingMatch): VoidMatch {
   return { ...keptFields(match), members, status: 'void', rejection: undefined }
 }
 
-/** Rejects the named members and their parties. If no member is named, rejects all, or they would be matched again in a loop. */
+/**
+ * Rejects the named members and their parties.
+ * If no member is named, rejects all, or they would be matched again in a loop.
+ */
 export function rejectMatch(match: MatchDraft | PlacingMatch, { userIds, reason }: Rejection): VoidMatch {
   const { members } = match
   const groups = new Set(members.filter(({ userId }) => userIds.includes(userId)).map(groupKey))

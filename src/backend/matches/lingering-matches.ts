@@ -1,6 +1,6 @@
-// After a restart, a thousand players each list their 50 asynchronous matches. Every match stays open for two seconds after
-// its read, so a server that reads large rows at full speed would keep a gigabyte of them. Beyond a total size, the matches
-// that have been unused the longest therefore close early.
+// After a restart, a thousand players each list their 50 asynchronous matches. Every match stays open for two seconds
+// after its read, so a server that reads large rows at full speed would keep a gigabyte of them. Beyond a total size,
+// the matches that have been unused the longest therefore close early.
 import { type Match, stateLength } from './match.ts'
 
 export const MAX_LINGERING_CHARACTERS = 16_000_000

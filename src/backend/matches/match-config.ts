@@ -5,7 +5,10 @@ export const MAX_MATCH_PLAYERS = 100
 export const MAX_STATE_BYTES = 16 * 1024
 /** The largest state that `max_state_kib` can allow. */
 export const MAX_RULES_STATE_BYTES = 128 * 1024
-/** The largest view that `max_state_kib` can allow. It is lower, because a player downloads a whole view after every move. */
+/**
+ * The largest view that `max_state_kib` can allow.
+ * It is lower, because a player downloads a whole view after every move.
+ */
 export const MAX_VIEW_BYTES = 64 * 1024
 /** A move is small, because even an illegal move is parsed three times. */
 export const MAX_MOVE_BYTES = 2 * 1024
@@ -24,7 +27,9 @@ export interface MatchConfig {
   readonly minPlayers: number
   /** A queue with neither rules nor an allocator uses shared-state mode. */
   readonly rules: RulesModule | undefined
-  /** Replaces `MAX_STATE_BYTES` for the rules' states and views. A running match can have a higher limit than its queue. */
+  /**
+   * Replaces `MAX_STATE_BYTES` for the rules' states and views. A running match can have a higher limit than its queue.
+   */
   readonly maxStateBytes?: number | undefined
   /** True if the queue's matches can last for weeks. It then has rules. */
   readonly isAsync?: true | undefined

@@ -6,8 +6,8 @@ const MAX_UPDATE_IDS = 100
 
 /**
  * A match is one row, stored as JSON. Only `life-cycle.ts` changes its status, and only a write raises its version.
- * A function that changes a match returns the same object if there is nothing to write. Otherwise, it spreads each object
- * that it changes, so that the fields of a newer version survive.
+ * A function that changes a match returns the same object if there is nothing to write.
+ * Otherwise, it spreads each object that it changes, so that the fields of a newer version survive.
  */
 export type Match = ActiveMatch | EndedMatch | VoidMatch
 export type ActiveMatch = LobbyMatch | PlacingMatch | RunningMatch
@@ -38,7 +38,9 @@ export interface MatchFields {
   /** The `…Json` fields are kept as strings, because parsing a malicious value can take 20 ms. */
   readonly stateJson: string
   readonly stateVersion: number
-  /** The highest limit under which the rules have handled an event. Absent for the default. See `rules/state-limit.ts`. */
+  /**
+   * The highest limit under which the rules have handled an event. Absent for the default. See `rules/state-limit.ts`.
+   */
   readonly maxStateBytes?: number | undefined
   /** The IDs of the most recent updates, oldest first. An update without an ID is recorded as an empty string. */
   readonly updateIds: readonly string[]
@@ -153,7 +155,10 @@ export interface PendingTask {
   readonly createdAtMs: number
   /** How many times the task has been given to a runner. */
   readonly attempt: number
-  /** Who makes the latest attempt, and when. Absent while the task waits for a move, because the match has used up its tasks. */
+  /**
+   * Who makes the latest attempt, and when.
+   * Absent while the task waits for a move, because the match has used up its tasks.
+   */
   readonly run?: TaskAssignment | undefined
 }
 
@@ -234,7 +239,10 @@ export interface Rejection {
   readonly reason: string
 }
 
-/** One successful claim. A player who leaves and rejoins is listed once for each claim, or at most twice with `allowsRejoin`. */
+/**
+ * One successful claim.
+ * A player who leaves and rejoins is listed once for each claim, or at most twice with `allowsRejoin`.
+ */
 export interface Member {
   readonly userId: string
   readonly team: number
@@ -248,7 +256,10 @@ export interface Member {
   /** The version that stored the member's last change to the lobby, and when their limit on changes is full again. */
   readonly lobbyUpdate?: { readonly version: number; readonly refilledAtMs: number } | undefined
   readonly partyKey?: string | undefined
-  /** The version of the claimed ticket. It identifies the claim, because a ticket is never rewritten while its claim is pending or has succeeded. */
+  /**
+   * The version of the claimed ticket.
+   * It identifies the claim, because a ticket is never rewritten while its claim is pending or has succeeded.
+   */
   readonly ticketVersion: number
   readonly ticketNumber: number
   readonly queuedAtMs: number
@@ -257,9 +268,14 @@ export interface Member {
   readonly server?: string | undefined
   /** When `server` recorded the WebSocket. Absent if `server` comes from the ticket. */
   readonly connectedAtMs?: number
-  /** The connection that `server` replaced. A member can switch servers before anyone knows that the old one has failed. */
+  /**
+   * The connection that `server` replaced. A member can switch servers before anyone knows that the old one has failed.
+   */
   readonly previousConnection?: { readonly server: string; readonly connectedAtMs: number } | undefined
-  /** True if `server` no longer has the WebSocket. A server that has another tab then takes over, before the member is away. */
+  /**
+   * True if `server` no longer has the WebSocket.
+   * A server that has another tab then takes over, before the member is away.
+   */
   readonly isDisconnected?: true | undefined
   readonly away?: true | undefined
   /** True if the rules failed on the member's `back` event, and therefore still consider the member away. */
@@ -273,7 +289,10 @@ export interface Member {
   readonly moveIds?: readonly (readonly [id: string, stateVersion: number])[]
   /** The state version of the player's last move whose ID is no longer stored, in `moveIds` or in an earlier claim. */
   readonly forgottenVersion?: number
-  /** In a public asynchronous match, whether the member has made a move that counts as playing. If it is absent, any move counts. */
+  /**
+   * In a public asynchronous match, whether the member has made a move that counts as playing.
+   * If it is absent, any move counts.
+   */
   readonly hasPlayed?: boolean
   /** True if a timer ended the member's turn before they had played. */
   readonly hasMissedTurn?: true
@@ -381,7 +400,9 @@ const STATUSES: Record<Match['status'], true> = {
 const MODES: Record<RunningMatch['mode'], true> = { shared_state: true, rules: true, game_server: true }
 const WAIT_STEPS: Record<Wait['step'], true> = { calling: true, starting: true, 'backing-off': true }
 
-/** Returns false if the row is damaged, or if a newer version gave it a value that decides who may read or change it. */
+/**
+ * Returns false if the row is damaged, or if a newer version gave it a value that decides who may read or change it.
+ */
 export function isSupported(match: Match): boolean {
   if (!Object.hasOwn(STATUSES, match.status)) return false
   if (!Array.isArray(match.members) || !match.members.every(isObject)) return false

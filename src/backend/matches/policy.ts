@@ -4,13 +4,20 @@ import { MOVES_PER_SECOND } from './match-config.ts'
 
 /** The values in which live and asynchronous matches differ. */
 export interface MatchPolicy {
-  /** How long a lobby or a rematch offer lasts. This also limits how long offers can extend an ended match's retention. */
+  /**
+   * How long a lobby or a rematch offer lasts. This also limits how long offers can extend an ended match's retention.
+   */
   readonly lobbyMs: number
   /** How long the matcher can look for players of similar skill, before a ticket joins its pool's waiting lobby. */
   readonly waitingLobbyAfterMs: number
-  /** When a seat counts toward the limit on how often a player is matched. With `join`, a visit to a lobby counts too. */
+  /**
+   * When a seat counts toward the limit on how often a player is matched. With `join`, a visit to a lobby counts too.
+   */
   readonly seatCountsAt: 'start' | 'join'
-  /** Each change of a rematch offer is broadcast once per player, which grows quadratically. Beyond this total, players rely on their polls. */
+  /**
+   * Each change of a rematch offer is broadcast once per player, which grows quadratically.
+   * Beyond this total, players rely on their polls.
+   */
   readonly maxRematchBroadcasts: number
   /** If set, a match expires this long after a player's last event, instead of after its queue's maximum duration. */
   readonly maxIdleMs?: number
@@ -20,7 +27,9 @@ export interface MatchPolicy {
   readonly minTimerDelayMs: number
   /** While a timer fails: the time that an operator has to roll back, and the longest delay between retries. */
   readonly timerFailure: { readonly maxMs: number; readonly maxRetryMs: number }
-  /** How many tasks a server runs at once. A low limit is per queue, so that one queue's hanging hook stalls no other. */
+  /**
+   * How many tasks a server runs at once. A low limit is per queue, so that one queue's hanging hook stalls no other.
+   */
   readonly tasks: { readonly max: number; readonly per: 'server' | 'queue' }
   /** Replaces the default TTLs of the tables. A reminder lasts as long after its due time as a row after its write. */
   readonly ttlMs?: { readonly row: number; readonly log: number; readonly handledWebhookReminder: number }
@@ -54,7 +63,8 @@ export const ASYNC_POLICY: MatchPolicy = {
   minTimerDelayMs: 10_000,
   timerFailure: { maxMs: Infinity, maxRetryMs: 40 * 60_000 },
   tasks: { max: 10, per: 'queue' },
-  // Almost every move stores a reminder, so a handled one stays only as long as a sweep may return to it after a clock jump.
+  // Almost every move stores a reminder, so a handled one stays only as long as a sweep may return to it
+  // after a clock jump.
   ttlMs: { row: ASYNC_MATCH_TTL_MS, log: LONG_TTL_MS, handledWebhookReminder: 3_600_000 },
   topicSuffixes: { deadlines: ' deadlines', webhooks: ' notifications' },
   webhookPriority: 'low',

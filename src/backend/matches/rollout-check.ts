@@ -81,7 +81,9 @@ export interface RolloutCheckDeps {
   readonly runtime: Runtime
 }
 
-/** A reservoir sample. The first matches of a scan would not do, because the embedded store returns the newest first. */
+/**
+ * A reservoir sample. The first matches of a scan would not do, because the embedded store returns the newest first.
+ */
 class Sample {
   readonly matches: RulesMatch[] = []
   timeoutCount = 0
@@ -96,8 +98,8 @@ class Sample {
 }
 
 /**
- * Reads the stored matches, and then tries the rules of `queues` on a sample of the running ones. Each phase takes about
- * `limitMs` at most. It saves nothing.
+ * Reads the stored matches, and then tries the rules of `queues` on a sample of the running ones.
+ * Each phase takes about `limitMs` at most. It saves nothing.
  */
 export async function checkRollout(deps: RolloutCheckDeps, limitMs: number): Promise<RolloutCheck> {
   const { queues, runtime } = deps
@@ -261,7 +263,10 @@ function findChange(match: ActiveMatch, queue: MatchConfig | undefined): QueueCh
 
 type Call = readonly [step: RulesFailure['step'], run: (rules: QueueRules) => unknown]
 
-/** Lists the calls that could be next for this state, except for moves and answers, which only a player or the hook can choose. */
+/**
+ * Lists the calls that could be next for this state, except for moves and answers, which only a player or the
+ * hook can choose.
+ */
 function* listCalls(match: RulesMatch, queue: MatchConfig): Generator<Call> {
   const { matchId, stateJson, timerAtMs, clock, maxStateBytes } = match
   const members = currentMembers(match)

@@ -43,7 +43,10 @@ export function hasOpenSeat(match: Match, userId: string): boolean {
   return isActive(match) && isCurrentMember(match, userId)
 }
 
-/** Returns true if the match belongs in the player's list. Of the lobbies that never started, only asynchronous ones stay. */
+/**
+ * Returns true if the match belongs in the player's list.
+ * Of the lobbies that never started, only asynchronous ones stay.
+ */
 export function isListed(match: Match, userId: string): boolean {
   const member = findMember(match, userId)
   if (!member || !isVisible(match)) return false
@@ -84,8 +87,8 @@ export function departedUserIds(match: Match): string[] {
 }
 
 /**
- * A lobby lists all of its teams, so that players can choose one. So does a match with rules, in which a computer can play for
- * an empty team. Other matches omit trailing teams that were never used.
+ * A lobby lists all of its teams, so that players can choose one. So does a match with rules, in which a computer can
+ * play for an empty team. Other matches omit trailing teams that were never used.
  */
 export function groupByTeam(match: Match, members: readonly Member[]): Member[][] {
   const length =
@@ -104,7 +107,10 @@ export function freeSeats(match: Match): number[] {
   )
 }
 
-/** Returns the team that the group's players require, or else the smallest. Returns undefined if they disagree or do not fit. */
+/**
+ * Returns the team that the group's players require, or else the smallest.
+ * Returns undefined if they disagree or do not fit.
+ */
 export function chooseTeam(free: readonly number[], groupSize: number, required: readonly number[] = []) {
   const team = required[0] ?? free.indexOf(Math.max(...free))
   return required.every((other) => other === team) && (free[team] ?? 0) >= groupSize ? team : undefined
@@ -116,7 +122,10 @@ export function findTeam(match: Match, groupSize: number, required?: readonly nu
   return chooseTeam(freeSeats(match), groupSize, required)
 }
 
-/** A player who has played returns to the same team. Otherwise, they could join the winners, or learn both teams' secrets. */
+/**
+ * A player who has played returns to the same team.
+ * Otherwise, they could join the winners, or learn both teams' secrets.
+ */
 export function formerTeam({ team, departure }: Member): number | undefined {
   return departure?.isFromLobby ? undefined : team
 }
@@ -130,7 +139,10 @@ export function mayRejoin({ allowsRejoin }: Match, member: Member): boolean {
   return allowsRejoin === true && member.departure !== undefined && !isBanned(member)
 }
 
-/** Finds the member's claim in an earlier row. It is at the same index, unless a rejoin has dropped an old claim since then. */
+/**
+ * Finds the member's claim in an earlier row.
+ * It is at the same index, unless a rejoin has dropped an old claim since then.
+ */
 export function findEarlier(previous: Match | undefined, member: Member, index: number): Member | undefined {
   const isSame = (one: Member) => one.userId === member.userId && one.ticketVersion === member.ticketVersion
   const likely = previous?.members[index]
@@ -147,7 +159,8 @@ export function addMember<M extends Match>(match: M, member: Member): M {
   const { members } = dropProfiles(match, ({ departure }) => (departure?.order ?? Infinity) < oldestKept)
   if (!match.allowsRejoin || match.status !== 'running') return { ...match, members: [...members, member] }
 
-  // Returning players must not use up `MAX_MEMBERS`. The previous claim stays, or a stale read would show its ticket as waiting.
+  // Returning players must not use up `MAX_MEMBERS`.
+  // The previous claim stays, or a stale read would show its ticket as waiting.
   const dropped = members.filter(({ userId }) => userId === member.userId).slice(0, -1)
   const kept = members.filter((other) => !dropped.includes(other))
   return { ...match, members: [...kept, withForgottenMoves(member, dropped)] }
@@ -189,7 +202,10 @@ export function voidPendingClaims(match: Match): Match {
   return { ...match, rosterVersion: match.rosterVersion + 1 }
 }
 
-/** Records that a member has left, or by whom they were removed. Leaving during the first allocation cancels the start. Call `closeIfEmpty` afterward. */
+/**
+ * Records that a member has left, or by whom they were removed. Leaving during the first allocation cancels the start.
+ * Call `closeIfEmpty` afterward.
+ */
 export function leaveMatch(match: Match, userId: string, nowMs: number, by?: 'rules' | 'remover'): Match {
   const isRemoved = by !== undefined
   const mayReturn = by === 'rules' ? match.allowsRejoin : undefined
@@ -232,7 +248,9 @@ export function closeIfEmpty(match: Match, nowMs: number): Match {
   return { ...match, expiresAtMs: Math.min(match.expiresAtMs, nowMs + RESULT_GRACE_MS) }
 }
 
-/** A member is excused if they joined late, if someone else has already left, or if the match has lost its game server. */
+/**
+ * A member is excused if they joined late, if someone else has already left, or if the match has lost its game server.
+ */
 function isEarlyLeave(match: Match, { joinedAtMs }: Member, nowMs: number): boolean {
   // `async/public-seats.ts` decides this for an asynchronous match.
   if (match.isAsync) return false

@@ -4,8 +4,8 @@ import type { MatchClock } from './rules/match-clock.ts'
 import { taskRetryAtMs } from './tasks/task.ts'
 
 /**
- * Lists the wall time at which each kind of a match's work is due, or Infinity if there is none. A server that follows the
- * match sets its alarm from this list (`next-action.ts`), and `reminders/` covers the work that no alarm does.
+ * Lists the wall time at which each kind of a match's work is due, or Infinity if there is none. A server that follows
+ * the match sets its alarm from this list (`next-action.ts`), and `reminders/` covers the work that no alarm does.
  *
  * A later pause postpones the work, and whoever wakes up early gets the new times from here.
  */

@@ -226,7 +226,10 @@ export class LobbyService {
     return this.#deps.ticketRows.write(attempt, ticket, rejectJoin(ticket, error.message, nowMs))
   }
 
-  /** Nobody else may be online, so an asynchronous lobby starts when its last seat is filled. Throws if the rules reject that. */
+  /**
+   * Nobody else may be online, so an asynchronous lobby starts when its last seat is filled.
+   * Throws if the rules reject that.
+   */
   #startIfFull(lobby: Match, queue: Queue): Match {
     if (lobby.status !== 'lobby' || !lobby.isAsync) return lobby
 
@@ -275,7 +278,9 @@ export class LobbyService {
     return written
   }
 
-  /** Reads the tickets, and returns a function that starts the lobby. The start counts toward the cooldown of `userId`. */
+  /**
+   * Reads the tickets, and returns a function that starts the lobby. The start counts toward the cooldown of `userId`.
+   */
   async #prepareStart(
     attempt: Attempt,
     match: Match,
@@ -312,7 +317,9 @@ export class LobbyService {
   }
 }
 
-/** Returns the players whom the rules name, or else the suspects. Two suspects take turns, because either can be honest. */
+/**
+ * Returns the players whom the rules name, or else the suspects. Two suspects take turns, because either can be honest.
+ */
 function rejectedUserIds(lobby: Match, newcomer: Member, error: MatchRejectedError): string[] {
   const members = currentMembers(lobby)
   const named =

@@ -28,7 +28,10 @@ export const MAX_OFFERS_PER_QUEUE = 200_000
 /** Lower, so that free seats cannot crowd out the tickets that would fill them. */
 const MAX_VACANCIES_PER_QUEUE = MAX_OFFERS_PER_QUEUE / 2
 const MAX_BLOCKING_MS = 10
-/** How long a queue's tickets wait for starting matches while no running match seats anyone. It covers a slow allocation. */
+/**
+ * How long a queue's tickets wait for starting matches while no running match seats anyone.
+ * It covers a slow allocation.
+ */
 const MAX_HOLD_MS = 15_000
 
 export interface MatchmakerDeps {
@@ -97,7 +100,8 @@ export class Matchmaker {
     const { version } = offer
     const key = offerKey(offer)
     const known = state.leases.get(key)
-    // While players are being seated, a newer version can come from a move, and does not show that the seats are still free.
+    // While players are being seated, a newer version can come from a move, and does not show that the seats
+    // are still free.
     if (known?.isClaimed && isVacancy(offer)) return
     const isSameVersion = known?.offer.version === version
     if (known && (version < known.offer.version || (isSameVersion && known.isClaimed))) return
@@ -136,8 +140,8 @@ export class Matchmaker {
   }
 
   /**
-   * Returns the tickets for which a running match has a seat. A match gets one write at a time, so some of them wait for
-   * a later round. Backfill needs no game server, so it continues while the allocator is failing or full.
+   * Returns the tickets for which a running match has a seat. A match gets one write at a time, so some of them wait
+   * for a later round. Backfill needs no game server, so it continues while the allocator is failing or full.
    */
   async #fillMatches(
     state: QueueState,

@@ -45,7 +45,9 @@ const offerChange = z.object({
   isWithdrawn: z.boolean(),
 })
 
-/** Yields the original object, because a claim stores the whole offer, including the fields that the matcher ignores. */
+/**
+ * Yields the original object, because a claim stores the whole offer, including the fields that the matcher ignores.
+ */
 const unchangedOffer = z.custom<OfferChange>((change) => offerChange.safeParse(change).success)
 
 export interface OfferChange {
@@ -74,8 +76,8 @@ export function parseOffers(json: string, reportDiscard: ReportDiscard): readonl
 
 /**
  * Selects the server that runs a queue's matcher or sweeps one of its shards, using rendezvous hashing. The candidates
- * are the healthy servers that have the same definition of the queue, and only the main servers among them if there are any.
- * No leader election is needed: two concurrent matchers waste writes, but cannot match a ticket twice.
+ * are the healthy servers that have the same definition of the queue, and only the main servers among them if there are
+ * any. No leader election is needed: two concurrent matchers waste writes, but cannot match a ticket twice.
  */
 export function selectMatcher(
   { name, digest }: Pick<Queue, 'name' | 'digest'>,

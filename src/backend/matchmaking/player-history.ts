@@ -75,7 +75,9 @@ function nextPenalty(history: PlayerHistory | undefined, atMs: number): PlayerHi
   return { atMs, ms: Math.min(MAX_PENALTY_MS, Math.max(FIRST_PENALTY_MS, 2 * previousMs)) }
 }
 
-/** Counts a start as a match against the host's limit. Otherwise, a host could have game servers allocated in a loop. */
+/**
+ * Counts a start as a match against the host's limit. Otherwise, a host could have game servers allocated in a loop.
+ */
 export function chargeHost(
   match: LobbyMatch,
   host: Member,

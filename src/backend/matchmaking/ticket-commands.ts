@@ -69,7 +69,9 @@ export function createTicket(
   }
 }
 
-/** Updates a new asynchronous ticket with the rows of its open list, and throws if the player cannot take another seat. */
+/**
+ * Updates a new asynchronous ticket with the rows of its open list, and throws if the player cannot take another seat.
+ */
 export function admitAsyncTicket(ticket: Offer, open: ListedMatches, queue: Queue, nowMs: number): Offer {
   const { userId, request, isFromBackend } = ticket
   const history = ticket.history && makeRoomForSeat(ticket.history, userId, open, nowMs)
@@ -103,7 +105,10 @@ export function targetsCurrentTicket(current: TicketState | undefined, { number 
   return number === undefined || number === current?.ticket.number
 }
 
-/** A ticket must be closed if its void match records a rejection or cancellation, or if it is unclaimed and has timed out. */
+/**
+ * A ticket must be closed if its void match records a rejection or cancellation, or if it is unclaimed and
+ * has timed out.
+ */
 export function reasonToClose(state: TicketState, nowMs: number): ClosedStatus | undefined {
   const { ticket, match } = state
   if (match?.status === 'void') {

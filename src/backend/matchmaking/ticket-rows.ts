@@ -10,7 +10,10 @@ import type { TicketListener } from './ports.ts'
 import { claimTicket, closeTicket, hasOutlivedMatch, reasonToClose } from './ticket-commands.ts'
 import { isSupportedTicket, type Offer, type Ticket, type TicketState, ticketState } from './ticket.ts'
 
-/** Reads and writes tickets. An operation uses one `Attempt` for a ticket and its match, so a conflict on either restarts it. */
+/**
+ * Reads and writes tickets.
+ * An operation uses one `Attempt` for a ticket and its match, so a conflict on either restarts it.
+ */
 export class TicketRows {
   readonly #store: MatchStore
   readonly #reportDiscard: ReportDiscard

@@ -57,7 +57,10 @@ export interface TicketRequest {
   readonly team?: number | undefined
 }
 
-/** What a ticket remembers of its player's earlier tickets. The next ticket keeps this object's unknown fields, and no others. */
+/**
+ * What a ticket remembers of its player's earlier tickets.
+ * The next ticket keeps this object's unknown fields, and no others.
+ */
 export interface PlayerHistory {
   /** The asynchronous matches in which the player's seat was open or on hold when they were last read. */
   readonly openMatchIds?: readonly string[]
@@ -131,12 +134,18 @@ export function isClaimable(state: TicketState): boolean {
   return state.status === 'waiting' && (claim === 'none' || claim === 'void')
 }
 
-/** Returns true while the player is in a live match. The ticket's row cannot change until the player is out of the match. */
+/**
+ * Returns true while the player is in a live match.
+ * The ticket's row cannot change until the player is out of the match.
+ */
 export function isPlaying(state: TicketState): state is TicketState & { readonly match: Match } {
   return state.status === 'matched' && isOpen(state)
 }
 
-/** Returns true while the player is waiting or in a live match. The player cannot create another ticket during that time. */
+/**
+ * Returns true while the player is waiting or in a live match.
+ * The player cannot create another ticket during that time.
+ */
 export function isOpen({ ticket, match, status }: TicketState): boolean {
   if (status !== 'matched') return status === 'waiting'
   return match !== undefined && !match.isAsync && isActive(match) && !claimedMember(ticket, match)?.departure

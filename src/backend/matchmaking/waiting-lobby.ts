@@ -41,7 +41,10 @@ async function readLobby(
     : UNREADABLE
 }
 
-/** Returns the pool's lobby, and replaces it if it has closed. A new lobby is stored empty, so that no canceled claim can void it. */
+/**
+ * Returns the pool's lobby, and replaces it if it has closed.
+ * A new lobby is stored empty, so that no canceled claim can void it.
+ */
 export async function openWaitingLobby(
   attempt: Attempt,
   queue: Queue,

@@ -4,15 +4,17 @@ import { msToNanos } from '../../mesh/crdt/hlc.ts'
 import type { PlayerState, PlayerUpdate } from './player.ts'
 
 /**
- * Everything that a store knows about a player's score. Each write has a stamp, and the highest stamp wins, so a delayed
- * or repeated write loses by itself. Stamps are times in nanoseconds, with Cassandra's microsecond precision. See
- * docs/decisions/0010-live-sessions.md.
+ * Everything that a store knows about a player's score.
+ * Each write has a stamp, and the highest stamp wins, so a delayed or repeated write loses by itself.
+ * Stamps are times in nanoseconds, with Cassandra's microsecond precision. See docs/decisions/0010-live-sessions.md.
  */
 export interface PlayerRow {
   /** The stamp of the score, or of its removal. */
   readonly timestamp: bigint
   readonly score?: bigint | undefined
-  /** The metadata has its own stamp, because a write without metadata must not undo a concurrent write with metadata. */
+  /**
+   * The metadata has its own stamp, because a write without metadata must not undo a concurrent write with metadata.
+   */
   readonly metadataStamp: bigint
   readonly metadata?: string | undefined
   /** The stamp of the last deletion of the score. */
@@ -109,9 +111,9 @@ export function holdsScore(row: PlayerRow, score: bigint, stamp: bigint): boolea
 }
 
 /**
- * Returns true if a client must send a losing score again with a higher stamp. A stored stamp that is in the future wins
- * even over writes that were made later. A score that a deletion covers is never sent again, because it could be the
- * deleted score.
+ * Returns true if a client must send a losing score again with a higher stamp.
+ * A stored stamp that is in the future wins even over writes that were made later.
+ * A score that a deletion covers is never sent again, because it could be the deleted score.
  */
 export function needsNewStamp(row: PlayerRow, stamp: bigint, nowNanos: bigint): boolean {
   return stamp === 0n || (row.timestamp > nowNanos && stamp > row.deletedAt)

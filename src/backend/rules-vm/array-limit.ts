@@ -1,7 +1,7 @@
 /**
  * Makes a context's array methods reject huge arrays. V8 cannot interrupt these methods while they skip holes, so
- * `cells[move] = 1` followed by `cells.every(…)` could keep a thread busy for minutes. Returns a function that turns the
- * limit on.
+ * `cells[move] = 1` followed by `cells.every(…)` could keep a thread busy for minutes.
+ * Returns a function that turns the limit on.
  *
  * The context evaluates the source of this function, so it must not refer to anything outside itself.
  */

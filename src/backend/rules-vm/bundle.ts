@@ -25,8 +25,8 @@ export interface RulesBundle {
 export type BundlerOutput = (RulesBundle | { readonly error: string }) & { readonly files: readonly string[] }
 
 /**
- * Hashes the contents of a module and of the files that it imports. Paths, line endings and the order of the imported files
- * differ between machines, and the bundler's output differs between versions, so none of them counts.
+ * Hashes the contents of a module and of the files that it imports. Paths, line endings and the order of the imported
+ * files differ between machines, and the bundler's output differs between versions, so none of them counts.
  */
 export function rulesDigest(source: string, importedSources: readonly string[] = []): string {
   const hash = (content: string) =>

@@ -1,5 +1,6 @@
-// `node --import gamemesh/register server.ts` lets Node load the helpers that a project shares with its rules. It uses the
-// bundler's resolver and compiler on one file at a time, because a bundle would break `import.meta.url` and worker threads.
+// `node --import gamemesh/register server.ts` lets Node load the helpers that a project shares with its rules. It
+// uses the bundler's resolver and compiler on one file at a time, because a bundle would break `import.meta.url` and
+// worker threads.
 import { readFileSync } from 'node:fs'
 import { type LoadHookSync, registerHooks, type ResolveHookSync, setSourceMapsSupport } from 'node:module'
 import { join } from 'node:path'

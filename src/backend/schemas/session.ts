@@ -154,7 +154,9 @@ export function queryInteger(message: string) {
 /** A value that only labels a metric must never reject a socket. */
 const clientDetail = z.string().optional().catch(undefined)
 
-/** Unknown parameters are ignored. A browser cannot read why a handshake failed, so a newer client would retry forever. */
+/**
+ * Unknown parameters are ignored. A browser cannot read why a handshake failed, so a newer client would retry forever.
+ */
 export const liveQuery = z.object({
   client: clientDetail.meta({
     description:

@@ -7,8 +7,8 @@ const MAX_GAP_MS = 6_000
 
 /**
  * Keeps an outage of the store from counting against the session TTL. Keep-alives cannot be saved during an outage, so
- * a connected player's session looks abandoned. Expiry therefore pauses while this server's lease renewals fail or stop,
- * and afterward for just as long, up to one TTL.
+ * a connected player's session looks abandoned. Expiry therefore pauses while this server's lease renewals fail or
+ * stop, and afterward for just as long, up to one TTL.
  */
 export class ExpiryPause {
   readonly #ttlMs: number

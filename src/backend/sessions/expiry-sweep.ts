@@ -35,7 +35,10 @@ interface ExpirySweepDeps {
 export class ExpirySweep {
   readonly #deps: ExpirySweepDeps
   readonly #stop = new AbortController()
-  /** How far each unfinished sweep got. Without this, a slow store would keep the sweep from reaching the oldest sessions. */
+  /**
+   * How far each unfinished sweep got.
+   * Without this, a slow store would keep the sweep from reaching the oldest sessions.
+   */
   readonly #resumeAfter = new Map<string, ListPosition>()
   #loop: Promise<void> | undefined
 

@@ -101,7 +101,9 @@ export interface SessionStore {
   start(command: StartCommand, deadline: Deadline): Promise<StartResult>
   /** Ends a session with `decideExit`. Returns undefined if the session does not exist. */
   exit(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<ExitResult | undefined>
-  /** Extends a session with a keep-alive dated `leadMs` after `nowMs`. Returns undefined if the session does not exist. */
+  /**
+   * Extends a session with a keep-alive dated `leadMs` after `nowMs`. Returns undefined if the session does not exist.
+   */
   keepAlive(
     sessionId: string,
     nowMs: number,

@@ -37,8 +37,8 @@ export interface EndedSession extends SessionBase {
 }
 
 /**
- * A player's session, as hooks and routes receive it. It has `sessionId`, `userId`, `region`, `startedAtMs` and `status`.
- * If the status is `exited` or `expired` instead of `active`, it also has `exitedAtMs`.
+ * A player's session, as hooks and routes receive it. It has `sessionId`, `userId`, `region`, `startedAtMs` and
+ * `status`. If the status is `exited` or `expired` instead of `active`, it also has `exitedAtMs`.
  */
 export type Session = ActiveSession | EndedSession
 export type SessionStatus = Session['status']

@@ -4,7 +4,9 @@ const MAX_POLL_INTERVAL_MS = 100_000
 const READ_ONLY_POLL_INTERVAL_MS = 30_000
 /** Each poll also extends the session's TTL. With three polls per TTL, the session survives one failed poll. */
 const POLLS_PER_TTL = 3
-/** While polls succeed, a connected session's keep-alive is at most this old. A failed poll is retried within this time. */
+/**
+ * While polls succeed, a connected session's keep-alive is at most this old. A failed poll is retried within this time.
+ */
 export const MAX_KEEP_ALIVE_AGE_MS = 30_000
 
 /** Returns how often a server polls a session that has a socket there. */

@@ -31,7 +31,10 @@ export function generateSecret(): string {
   return randomBytes(SECRET_BYTES).toString('base64url')
 }
 
-/** Sets up authentication: loads the cluster secret, the token list and, if PLAYER_KEY is set, the keys for player tokens. */
+/**
+ * Sets up authentication: loads the cluster secret, the token list and, if PLAYER_KEY is set, the keys for
+ * player tokens.
+ */
 export async function openAccess(
   config: ServerConfig,
   { values, client, runtime, log, lifecycle, reportDiscard }: OpenAccessDeps,

@@ -12,7 +12,10 @@ const LATE_MARGIN_MS = 100
  * CPU, not for the store, and a lower limit would only allow fewer calls in each slow turn of the loop.
  */
 const MIN_IDLE_MS = 25
-/** A busy server can be waiting for the store too. A call that is this late never raises the limit above its initial value. */
+/**
+ * A busy server can be waiting for the store too.
+ * A call that is this late never raises the limit above its initial value.
+ */
 const MAX_CPU_DELAY_MS = 400
 /**
  * A server that takes over players in a failover runs some operations for the first time while the store has a queue.
@@ -47,9 +50,9 @@ export interface CallSample {
  * queue by comparing each call's latency with a baseline. Each operation has its own baseline, because a local read
  * takes a millisecond and a conditional write across sites takes hundreds.
  *
- * A call that is on time raises the limit by one, and a late call lowers it by a half. The limit therefore doubles or halves
- * in one round trip, and it falls only while more than two thirds of the calls are late. A queue delays every call,
- * whereas a frozen node or a contended row delays only some.
+ * A call that is on time raises the limit by one, and a late call lowers it by a half. The limit therefore doubles or
+ * halves in one round trip, and it falls only while more than two thirds of the calls are late. A queue delays every
+ * call, whereas a frozen node or a contended row delays only some.
  */
 export class AdaptiveLimit {
   #limit = INITIAL_LIMIT
@@ -82,7 +85,8 @@ export class AdaptiveLimit {
     this.#latencies.set(operation, known)
     const sampleMs = Math.min(latencyMs, lateAfterMs)
     known.averageMs += AVERAGE_WEIGHT * (sampleMs - known.averageMs)
-    // The baseline rises only at the minimum concurrency. Otherwise, a growing queue would be mistaken for network latency.
+    // The baseline rises only at the minimum concurrency.
+    // Otherwise, a growing queue would be mistaken for network latency.
     if (inFlight > MIN_LIMIT) known.baselineMs = Math.min(known.baselineMs, known.averageMs)
     else {
       known.baselineMs += BASELINE_WEIGHT * (sampleMs - known.baselineMs)

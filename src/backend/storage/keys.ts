@@ -1,6 +1,6 @@
-// The stores keep their keys as UTF-8, which cannot hold every string. Each store escapes its keys with these functions,
-// so that callers can use any string. An escape is the noncharacter U+FFFF and a UTF-16 code unit in hex, so ordinary
-// keys are stored unchanged.
+// The stores keep their keys as UTF-8, which cannot hold every string.
+// Each store escapes its keys with these functions, so that callers can use any string.
+// An escape is the noncharacter U+FFFF and a UTF-16 code unit in hex, so ordinary keys are stored unchanged.
 
 /** LMDB limits a key to 1,978 bytes, and an entry's key has two strings. Any 128 characters fit. */
 export const MAX_KEY_BYTES = 960

@@ -81,7 +81,9 @@ export class StoreLimit {
     return this.#runtime.monotonicNowMs() - this.#overloadedAtMs < OVERLOAD_MEMORY_MS
   }
 
-  /** When a keep-alive, a heartbeat or another high-priority call was last shed, or a move was last delayed for long. */
+  /**
+   * When a keep-alive, a heartbeat or another high-priority call was last shed, or a move was last delayed for long.
+   */
   get lastHighShedAtMs(): number {
     return this.#lastHighShedAtMs
   }

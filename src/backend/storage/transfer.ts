@@ -116,8 +116,8 @@ export interface TransferStore {
   /** Writes the records and their indexes. Safe to repeat with the same records. */
   write(batches: AsyncIterable<readonly StoreRecord[]>): Promise<void>
   /**
-   * A store that an import has created keeps servers out until this call. Set `UNFINISHED_IMPORT` first, which keeps them
-   * out afterward.
+   * A store that an import has created keeps servers out until this call.
+   * Set `UNFINISHED_IMPORT` first, which keeps them out afterward.
    */
   finishCreation(): Promise<void>
   recordVersion(): Promise<void>

@@ -30,7 +30,10 @@ export function describeMigration(
   )
 }
 
-/** A store records the latest version that has served or imported it, because only that version can export all of its data. */
+/**
+ * A store records the latest version that has served or imported it, because only that version can export
+ * all of its data.
+ */
 export function isLaterVersion(version: string, other: string | undefined): boolean {
   if (other === undefined) return true
   const [release = '', prerelease] = version.split(/-(.*)/)

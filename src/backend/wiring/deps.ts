@@ -25,7 +25,9 @@ export interface ComposeDeps {
   readonly config: ServerConfig
   readonly version: string
   readonly runtime: Runtime
-  /** Returns the total time that the event loop has been idle. Undefined in the simulation, where code takes no time. */
+  /**
+   * Returns the total time that the event loop has been idle. Undefined in the simulation, where code takes no time.
+   */
   readonly idleMs?: () => number
   /** Returns the total time for which the server's own work has blocked its event loop. Also undefined there. */
   readonly blockedMs?: () => number

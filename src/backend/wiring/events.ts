@@ -2,7 +2,9 @@ import type { EventEmitter } from 'node:events'
 import type { PlayerState } from '../players/player.ts'
 import type { SessionListener } from '../sessions/session-events.ts'
 
-/** Carries changes between the features of one server, so that a feature does not need to know who follows its changes. */
+/**
+ * Carries changes between the features of one server, so that a feature does not need to know who follows its changes.
+ */
 export type ServerEvents = EventEmitter<{
   /** This server has started, relocated or ended a session. */
   localSessionChange: Parameters<SessionListener>

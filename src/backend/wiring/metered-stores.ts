@@ -1,5 +1,5 @@
-// Charges the store calls whose size varies to the byte budget of their deadline. Sessions, tickets and the other rows are
-// small, so the limits on the number of requests cover them.
+// Charges the store calls whose size varies to the byte budget of their deadline.
+// Sessions, tickets and the other rows are small, so the limits on the number of requests cover them.
 import type { ByteBudget, Transfer } from '../../base/byte-budget.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import { MAX_EVENT_LOG_BYTES, MAX_TAIL_BYTES } from '../matches/log/match-log.ts'
@@ -49,7 +49,9 @@ export function meterMatchStore(store: MatchStore, queues: MatchConfigs): MatchS
   }
 }
 
-/** Counts only the metadata, because the rest of a player's row is small. The leaderboard's reads are shared, and free. */
+/**
+ * Counts only the metadata, because the rest of a player's row is small. The leaderboard's reads are shared, and free.
+ */
 export function meterPlayerStore(store: PlayerStore): PlayerStore {
   return {
     ...store,

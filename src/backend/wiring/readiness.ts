@@ -12,10 +12,12 @@ import type { LimitedDeps } from './limited-stores.ts'
 const MIN_CHECK_DURATION_MS = 500
 
 /**
- * A server is ready if it is healthy, its store can take writes, it renews its lease, and it is not shutting down. A main server must
- * also finish discovering the regional servers. Until then, it would host new sessions itself instead of forwarding them.
+ * A server is ready if it is healthy, its store can take writes, it renews its lease, and it is not shutting down.
+ * A main server must also finish discovering the regional servers.
+ * Until then, it would host new sessions itself instead of forwarding them.
  *
- * The health rule needs a reliable peer. The other checks cover a server without one, such as a single server with a full disk.
+ * The health rule needs a reliable peer.
+ * The other checks cover a server without one, such as a single server with a full disk.
  * The public response omits store errors, because they can contain hostnames. The errors are logged once per outage.
  */
 export function readiness(

@@ -21,7 +21,9 @@ export async function listFailures(target: Target, matchId: string): Promise<Rul
   return list.failures
 }
 
-/** Writes a file with one test for each failure. It never overwrites a file, which may have a developer's assertions. */
+/**
+ * Writes a file with one test for each failure. It never overwrites a file, which may have a developer's assertions.
+ */
 export async function writeTests(
   target: Target,
   failures: readonly RulesFailure[],
@@ -52,7 +54,10 @@ function findRules(queue: string): string {
   throw new UsageError(`this folder has no queues.json with rules for "${printable(queue)}"; pass --rules`)
 }
 
-/** Everything from a server enters the file through here. Unlike JSON pasted into code, it keeps `__proto__` an ordinary key. */
+/**
+ * Everything from a server enters the file through here.
+ * Unlike JSON pasted into code, it keeps `__proto__` an ordinary key.
+ */
 export function toLiteral(value: unknown): string {
   if (isDeeperThan(value, MAX_DEPTH)) return `JSON.parse(${toLiteral(JSON.stringify(value))})`
   const code = JSON.stringify(value, null, 2).replace(/^( *)"__proto__":/gm, '$1["__proto__"]:')

@@ -1,8 +1,9 @@
 import { WebSocket } from 'ws'
 
 /**
- * Makes reconnecting cheap enough for thousands of players on one core. Node's `fetch` and `WebSocket` build a connection
- * pool for every failed attempt, so the players use `ws` instead, and share the probes that they send at the same time.
+ * Makes reconnecting cheap enough for thousands of players on one core. Node's `fetch` and `WebSocket` build a
+ * connection pool for every failed attempt, so the players use `ws` instead, and share the probes that they send at
+ * the same time.
  */
 export function installCheapTransport(): void {
   const nativeFetch = fetch

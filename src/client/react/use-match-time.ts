@@ -6,8 +6,8 @@ const TICK_MS = 100
 /**
  * Returns the match time, and renders the component again ten times per second. It also accepts a spectated match.
  *
- * @param isConnected While this is false, the time stands still. A disconnected client cannot know whether an outage has
- * stopped the match's clock, so a running countdown could reach zero and then jump back.
+ * @param isConnected While this is false, the time stands still. A disconnected client cannot know whether an outage
+ * has stopped the match's clock, so a running countdown could reach zero and then jump back.
  * @example
  * ```ts
  * const nowMs = useMatchTime(match, status !== 'reconnecting')

@@ -30,8 +30,9 @@ export interface SessionResult<Game extends GameTypes = GameTypes> {
 }
 
 /**
- * Keeps a session open while the player is logged in, and replaces it if it expires. Call it once, near the root of your
- * app. The arguments can be new objects on every render. The hook reconnects only when a URL or the user ID changes.
+ * Keeps a session open while the player is logged in, and replaces it if it expires.
+ * Call it once, near the root of your app. The arguments can be new objects on every render.
+ * The hook reconnects only when a URL or the user ID changes.
  *
  * @param login Pass `undefined` while the login is in progress, and `null` if the player is signed out.
  */

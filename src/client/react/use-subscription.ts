@@ -6,8 +6,9 @@ type Subscribe<Value> = (update: (change: Partial<Value>) => void, signal: Abort
  * Runs `subscribe` until the component unmounts, `inputs` change or `restart` is called, and returns the fields that it
  * has reported. If it rejects, they include the `error`.
  *
- * React runs effects after the render. When Ann logs out and Bob logs in, a plain effect would therefore show Ann's match
- * to Bob for one render. To prevent that, each value records the run that reported it, and only that run returns it.
+ * React runs effects after the render.
+ * When Ann logs out and Bob logs in, a plain effect would therefore show Ann's match to Bob for one render.
+ * To prevent that, each value records the run that reported it, and only that run returns it.
  */
 export function useSubscription<Value extends { error: Error | undefined }>(
   subscribe: Subscribe<Value>,

@@ -25,7 +25,9 @@ interface Suspicion {
  */
 export class Suspicions {
   readonly #suspicions = new Map<string, Suspicion>()
-  /** Every packet reads the earliest deadline, and a partition can leave thousands of suspects. Each change clears it. */
+  /**
+   * Every packet reads the earliest deadline, and a partition can leave thousands of suspects. Each change clears it.
+   */
   #nextMs: number | undefined
 
   get nextMs(): number {

@@ -50,8 +50,8 @@ const PARTIAL_DIGEST = 1
  * end. A new field goes at the end of its body, where older nodes ignore it, and must be optional.
  */
 const BODIES: { readonly [T in MessageType]: Body<Extract<Message, { readonly type: T }>> } = {
-  // Incompatible nodes still exchange `join` and `join-rejected`, so the existing fields of these two messages must never
-  // change.
+  // Incompatible nodes still exchange `join` and `join-rejected`, so the existing fields of these two messages
+  // must never change.
   join: {
     write(writer, { cluster, row, oldestVersion, newestVersion, seedAddress }) {
       const versions = { oldest: oldestVersion, newest: newestVersion }

@@ -26,7 +26,9 @@ export function readEnvironment(
   return { environment: { ...parseEnv(content), ...variables }, invalidLines: findInvalidLines(content) }
 }
 
-/** Returns the environment for a worker thread of Gamemesh, into which `NODE_OPTIONS` must not load a monitoring agent. */
+/**
+ * Returns the environment for a worker thread of Gamemesh, into which `NODE_OPTIONS` must not load a monitoring agent.
+ */
 export function workerEnvironment(): Environment {
   return { ...process.env, NODE_OPTIONS: '' }
 }

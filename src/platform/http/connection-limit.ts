@@ -70,7 +70,10 @@ export class ConnectionLimit<C extends Connection> {
     this.#onEvicted = onEvicted
   }
 
-  /** Call this for each new connection. If the process is low on open files, a connection is evicted even below the limit. */
+  /**
+   * Call this for each new connection.
+   * If the process is low on open files, a connection is evicted even below the limit.
+   */
   connected(connection: C, isLowOnFiles = false): void {
     const node = new ListNode(connection)
     this.#nodes.set(connection, node)

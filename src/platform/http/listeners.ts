@@ -3,9 +3,14 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 
-/** Node accepts one connection per listener and event loop turn, so a busy server with one listener locks out new clients. */
+/**
+ * Node accepts one connection per listener and event loop turn, so a busy server with one listener locks
+ * out new clients.
+ */
 const LISTENERS = 128
-/** The size of the kernel's accept queues, in total. When a queue is full, new clients wait at least a second to retry. */
+/**
+ * The size of the kernel's accept queues, in total. When a queue is full, new clients wait at least a second to retry.
+ */
 const BACKLOG = 16_384
 
 /**

@@ -37,7 +37,9 @@ const RETRY = 'Nothing was changed; try again.'
 const RETRY_WITH_KEY =
   'Try again. When starting a session, reuse the same Idempotency-Key to avoid creating a duplicate.'
 
-/** The error codes of all servers. `scripts/reference/error-advice.ts` explains each one for docs/reference/errors.md. */
+/**
+ * The error codes of all servers. `scripts/reference/error-advice.ts` explains each one for docs/reference/errors.md.
+ */
 export const PROBLEM_KINDS = {
   invalid_request: { status: 400, title: 'Invalid request' },
   invalid_json: { status: 400, title: 'Invalid JSON' },

@@ -1,5 +1,5 @@
-// No state changes in these comparisons, so nothing can have been revealed on purpose. If the declaration is true, every
-// difference is a leak.
+// No state changes in these comparisons, so nothing can have been revealed on purpose.
+// If the declaration is true, every difference is a leak.
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 import type { RandomStream } from '../../base/rng.ts'
 import { pick } from '../playtest/choices.ts'
@@ -20,8 +20,8 @@ export function compareViews(observer: Observer, changes: readonly Change[]): vo
 }
 
 /**
- * Ann attacks Bob, and the error says he has a shield. A rejected move costs her nothing, and nobody else sees it, so she
- * could probe every hand this way. Neither the rejection nor its message may depend on a secret.
+ * Ann attacks Bob, and the error says he has a shield. A rejected move costs her nothing, and nobody else sees it, so
+ * she could probe every hand this way. Neither the rejection nor its message may depend on a secret.
  */
 export function compareErrors(observer: Observer, random: RandomStream): void {
   const { call } = observer.real
@@ -39,7 +39,9 @@ export function compareErrors(observer: Observer, random: RandomStream): void {
   }
 }
 
-/** Puts a secret's value into the move. A cheater would try to play the king, to see whether the error says who has it. */
+/**
+ * Puts a secret's value into the move. A cheater would try to play the king, to see whether the error says who has it.
+ */
 function probeFor(secretJson: string, eventJson: string, random: RandomStream): string {
   const { move } = Object(parseWithEscapedKeys(eventJson))
   const parts = allPaths(move, ['move'])

@@ -4,8 +4,8 @@
 // build a second world in which the two cards have traded places, and run the rules in both. If Ann receives anything
 // different, she can tell which world she is in, and so she has learned something about Bob's hand.
 //
-// That is always a leak while the state stays as it is (exact-comparisons.ts). An event, however, may reveal a secret on
-// purpose, as when Bob plays his king. A difference after an event needs more evidence (statistical-comparison.ts).
+// That is always a leak while the state stays as it is (exact-comparisons.ts). An event, however, may reveal a secret
+// on purpose, as when Bob plays his king. A difference after an event needs more evidence (statistical-comparison.ts).
 import { seededStream } from '../../base/rng.ts'
 import { pick } from '../playtest/choices.ts'
 import { compareErrors, compareViews } from './exact-comparisons.ts'
@@ -32,8 +32,8 @@ export class LeakCheck {
   }
 
   /**
-   * Throws a `LeakError` if a sample shows a leak. Each sample is one player and a few second worlds. A playtest takes one
-   * sample of every event. The test that it prints takes many, beginning with that one.
+   * Throws a `LeakError` if a sample shows a leak. Each sample is one player and a few second worlds.
+   * A playtest takes one sample of every event. The test that it prints takes many, beginning with that one.
    */
   check(events: readonly PlayedEvent[], sampleCount: number): void {
     for (let sample = 0; sample < sampleCount; sample++) {

@@ -84,8 +84,8 @@ export function changeAll(groups: readonly SecretGroup[], random: RandomStream):
 
 /**
  * Returns the secrets that differ between two worlds, provided that the declaration makes the worlds indistinguishable.
- * Otherwise, it returns none. If Bob has played the king in one world and the seven in the other, for example, the worlds
- * no longer hide the same cards.
+ * Otherwise, it returns none. If Bob has played the king in one world and the seven in the other, for example, the
+ * worlds no longer hide the same cards.
  */
 export function hiddenDifferences(real: readonly SecretGroup[], second: readonly SecretGroup[]): Change[] {
   if (publicOutline(real) !== publicOutline(second)) return []

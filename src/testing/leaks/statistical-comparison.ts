@@ -1,6 +1,6 @@
 // Decides whether a difference after an event is a leak. Games reveal secrets on purpose all the time, so each step
-// below excuses one way of doing that. In doubt, we report nothing: a developer who has seen a false alarm stops reading
-// the reports.
+// below excuses one way of doing that.
+// In doubt, we report nothing: a developer who has seen a false alarm stops reading the reports.
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 import type { RandomStream } from '../../base/rng.ts'
 import { compareViews } from './exact-comparisons.ts'
@@ -49,8 +49,8 @@ export function compareOutcomes(observer: Observer, second: SecondWorld, random:
   const isDrawn = !second.changes
   const redeals = differsElsewhere || isDrawn
 
-  // Step 4: the field must predict the secret when the event is repeated. At a showdown, Bob shows his king, and the deck
-  // is shuffled. With the same random numbers, the king always lands in the same place. With others, it does not.
+  // Step 4: the field must predict the secret when the event is repeated. At a showdown, Bob shows his king, and the
+  // deck is shuffled. With the same random numbers, the king always lands in the same place. With others, it does not.
   const experiment = { observer, field, redeals, isDrawn, random }
   const predictedInReal = findPredicted(experiment, real, differences)
   const predictedInBoth = findPredicted(experiment, second, predictedInReal)

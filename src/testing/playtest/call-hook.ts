@@ -8,7 +8,9 @@ import { isDebugging } from '../debugger.ts'
 /** A breakpoint can pause the hook for up to a day. */
 const TIMEOUT_MS = isDebugging ? 86_400_000 : TASK_TIMEOUT_MS
 
-/** Calls the studio's hook with a server's limits. Returns a copy of the answer, because the hook may reuse its objects. */
+/**
+ * Calls the studio's hook with a server's limits. Returns a copy of the answer, because the hook may reuse its objects.
+ */
 export async function callHook(
   onTask: OnTask,
   request: Omit<TaskRequest, 'id' | 'signal'>,

@@ -262,7 +262,10 @@ export class RandomGame {
     this.#act('move', userId, move)
   }
 
-  /** Repeats or damages an earlier answer. Until there is one, it uses a move, which a computer's answer often resembles. */
+  /**
+   * Repeats or damages an earlier answer.
+   * Until there is one, it uses a move, which a computer's answer often resembles.
+   */
   #sendHostileAnswer(): void {
     const { random } = this.#settings
     const earlier = pick(random, this.#answers) ?? pick(random, this.#playedMoves) ?? null

@@ -4,13 +4,13 @@ import { itNeeding } from '#support/needs.ts'
 import { runJob } from '../../../bench/overload/job.ts'
 
 /**
- * Stands in for the work of thousands of players on any machine. A pong is then late, and a move, which needs about four
- * turns of the event loop, takes longer than the usual time limit of an attempt.
+ * Stands in for the work of thousands of players on any machine. A pong is then late, and a move, which needs about
+ * four turns of the event loop, takes longer than the usual time limit of an attempt.
  */
 const BLOCK_MS = 1_500
 /**
- * A server sends `busy` only if it has at least 50 sockets. Without it, whether a client opens a spare socket depends on how
- * its pings happen to line up with the slow turns.
+ * A server sends `busy` only if it has at least 50 sockets.
+ * Without it, whether a client opens a spare socket depends on how its pings happen to line up with the slow turns.
  */
 const PLAYERS = 60
 

@@ -60,7 +60,9 @@ async function recordFlights(page: Page, reducedMotion: 'reduce' | 'no-preferenc
   return () => page.evaluate<string[]>('flights')
 }
 
-/** Records whether the countdown is visible with each connection label, because a reconnect can be too short to poll. */
+/**
+ * Records whether the countdown is visible with each connection label, because a reconnect can be too short to poll.
+ */
 async function recordCountdown(page: Page) {
   await page.evaluate(`{
     const label = document.getElementById('connection')

@@ -34,7 +34,9 @@ const PAGES: Readonly<Record<string, readonly string[]>> = {
 
 let browser: Browser
 
-/** Starts a process, because `sim bench` forces garbage collections, which take long with a test worker's large heap. */
+/**
+ * Starts a process, because `sim bench` forces garbage collections, which take long with a test worker's large heap.
+ */
 function writeReport(name: string, args: readonly string[] = []): void {
   execFileSync(process.execPath, [ENTRY, 'sim', ...args, '--html', reportPath(name)], { stdio: 'pipe' })
 }

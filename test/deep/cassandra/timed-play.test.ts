@@ -1,5 +1,5 @@
-// `bench load` plays turns of 15 s through these faults. These tests compare match time with wall time instead, so a slow
-// machine cannot cost a turn.
+// `bench load` plays turns of 15 s through these faults.
+// These tests compare match time with wall time instead, so a slow machine cannot cost a turn.
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { connect } from 'node:net'

@@ -99,7 +99,10 @@ function disconnectBeforeMoveResponse(network: FaultyProxy): void {
   })
 }
 
-/** Expects that a move went on the socket first, and then only over HTTP or once per new socket. Describes the first retry. */
+/**
+ * Expects that a move went on the socket first, and then only over HTTP or once per new socket.
+ * Describes the first retry.
+ */
 function expectRetry(network: FaultyProxy) {
   const [first, ...retries] = network.moves
   const [retry] = retries

@@ -43,8 +43,8 @@ interface Container {
 }
 
 /**
- * A copy of the project's Compose stack that can run next to the developer's own. It has its own folder, `.env`, project name,
- * volumes, image tag, container name and ports.
+ * A copy of the project's Compose stack that can run next to the developer's own.
+ * It has its own folder, `.env`, project name, volumes, image tag, container name and ports.
  */
 export class ComposeStack {
   readonly #command: string

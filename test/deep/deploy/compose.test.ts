@@ -1,4 +1,5 @@
-// Runs docker-compose.yml and the Dockerfile on a real Docker engine. Each test first brings the stack to the state that it needs.
+// Runs docker-compose.yml and the Dockerfile on a real Docker engine.
+// Each test first brings the stack to the state that it needs.
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { request } from 'node:https'

@@ -15,7 +15,10 @@ import { eventually } from '#support/eventually.ts'
 import { freePorts } from '#support/ports.ts'
 import { ROOT } from '#support/project-files.ts'
 
-/** Wraps the example's hook. A server that finds the file `freeze` stops as its search begins, so the kill is never too late. */
+/**
+ * Wraps the example's hook.
+ * A server that finds the file `freeze` stops as its search begins, so the kill is never too late.
+ */
 const FREEZING_HOOK = `
   import { existsSync, rmSync } from 'node:fs'
   import { setImmediate } from 'node:timers/promises'

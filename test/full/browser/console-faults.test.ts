@@ -1,5 +1,5 @@
-// Every fault is caused from outside the console. `test/unit/backend/console/cluster-observer.test.ts` checks in virtual
-// time that the console names a region within four seconds.
+// Every fault is caused from outside the console. `test/unit/backend/console/cluster-observer.test.ts` checks in
+// virtual time that the console names a region within four seconds.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// The starter with the service worker from docs/build/offline.md. test/deep/browser/template.test.ts plays it without one.
+// The starter with the service worker from docs/build/offline.md. test/deep/browser/template.test.ts plays
+// it without one.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

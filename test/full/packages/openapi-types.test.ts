@@ -5,7 +5,9 @@ import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
 import { openApiDocument } from '#src/backend/api/openapi/openapi.ts'
 
-/** Installed in a temporary project, because openapi-typescript needs the compiler API that TypeScript 7 no longer has. */
+/**
+ * Installed in a temporary project, because openapi-typescript needs the compiler API that TypeScript 7 no longer has.
+ */
 const PACKAGES = ['openapi-typescript@7.13.0', 'openapi-fetch@0.17.0', 'typescript@5.9.3']
 
 const CLIENT = `

@@ -21,8 +21,8 @@ export interface Build {
 }
 
 /**
- * Returns the tag of the last release before HEAD, or `HEAD` if there is none. A tag on HEAD itself is the release that is
- * being tested. Prereleases do not count, because operators upgrade from the release before them.
+ * Returns the tag of the last release before HEAD, or `HEAD` if there is none. A tag on HEAD itself is the release that
+ * is being tested. Prereleases do not count, because operators upgrade from the release before them.
  */
 export async function lastRelease(cwd: string): Promise<string> {
   const args = ['tag', '--merged', 'HEAD', '--no-contains', 'HEAD', '--sort=-version:refname']
@@ -61,7 +61,9 @@ function readDependencies(folder: string): unknown {
   return { ...JSON.parse(readFileSync(join(folder, LOCKFILE), 'utf8')).packages, '': undefined }
 }
 
-/** Links each entry instead of the whole folder, so that an installation could never empty the working tree's folder. */
+/**
+ * Links each entry instead of the whole folder, so that an installation could never empty the working tree's folder.
+ */
 function shareDependencies(folder: string): void {
   mkdirSync(join(folder, 'node_modules'))
   for (const entry of readdirSync(join(ROOT, 'node_modules')))

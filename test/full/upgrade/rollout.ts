@@ -93,8 +93,8 @@ class Rollout {
   }
 
   /**
-   * Has a player in eu and a player in us start matches in every way. Resolves to a function that finishes them after the
-   * next replacement.
+   * Has a player in eu and a player in us start matches in every way.
+   * Resolves to a function that finishes them after the next replacement.
    */
   async #beginStage(euClient: Build, usClient: Build): Promise<() => Promise<void>> {
     const { servers, players } = this.#deps

@@ -16,7 +16,9 @@ export interface StudioRequest {
   readonly body: string
 }
 
-/** Real servers and commands that run a fixture's game at a time in the past, and the studio's server that they call. */
+/**
+ * Real servers and commands that run a fixture's game at a time in the past, and the studio's server that they call.
+ */
 export class Deployment implements AsyncDisposable {
   readonly allocations: StudioRequest[] = []
   readonly webhooks: StudioRequest[] = []

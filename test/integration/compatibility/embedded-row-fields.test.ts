@@ -20,8 +20,8 @@ import { manualRuntime } from '#support/manual-runtime.ts'
 import { noStoreEvents } from '#support/no-events.ts'
 
 /**
- * A new table must be listed here. If its values have fields, the test must then rewrite one of them. The other tables have
- * values with a fixed layout, the studio's own data, or leases that only their own server writes.
+ * A new table must be listed here. If its values have fields, the test must then rewrite one of them.
+ * The other tables have values with a fixed layout, the studio's own data, or leases that only their own server writes.
  */
 const HAS_FIELDS: Record<keyof Environment['tables'], boolean> = {
   root: true,

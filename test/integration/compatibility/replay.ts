@@ -45,7 +45,10 @@ const POLL_MS = 10
 /** Stays below the rate limits. */
 const REPEAT_MS = 500
 
-/** Imports the fixture's export, starts a server and repeats the recording. Returns the differences of the first step that fails. */
+/**
+ * Imports the fixture's export, starts a server and repeats the recording.
+ * Returns the differences of the first step that fails.
+ */
 export async function replay(fixture: Fixture, store: Env = {}): Promise<string[]> {
   const { settings, restartedAtMs, steps } = readFixture(fixture, 'recording.json') as Recording
   await using deployment = await Deployment.create(fixture.folder, { ...settings, ...store })

@@ -222,8 +222,8 @@ function toInstance(registration: RegionRegistration): RegionInstance {
 }
 
 /**
- * Virtual time for tests that send real requests. The load shedder yields with `sleep(0)`, which here resolves without a call to
- * `advance`. Otherwise no request could finish while the test awaits it.
+ * Virtual time for tests that send real requests. The load shedder yields with `sleep(0)`, which here resolves without
+ * a call to `advance`. Otherwise no request could finish while the test awaits it.
  */
 export function httpRuntime(): ManualRuntime {
   const manual = manualRuntime()

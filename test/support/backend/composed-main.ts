@@ -53,7 +53,10 @@ export interface MainServer extends ComposedServer {
 
 const unused = () => Promise.reject(new Error('this server was not started'))
 
-/** A main server that is composed as in production, on the in-memory store and virtual time. It cannot reach other servers. */
+/**
+ * A main server that is composed as in production, on the in-memory store and virtual time.
+ * It cannot reach other servers.
+ */
 export function newMain(
   config: Partial<MainConfig> = {},
   playerSecret?: string,

@@ -1,5 +1,5 @@
-// Prints the memory that a server retains for matches of the largest size. It needs its own process, in which nothing else
-// frees memory.
+// Prints the memory that a server retains for matches of the largest size.
+// It needs its own process, in which nothing else frees memory.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
@@ -26,7 +26,9 @@ class CountingClient extends Client {
   }
 }
 
-/** The hosts of the matches that the store makes up as copies of one row. Thousands of real ones would take too long. */
+/**
+ * The hosts of the matches that the store makes up as copies of one row. Thousands of real ones would take too long.
+ */
 const hostsOfCopies = new Map<string, string>()
 const realStore = memoryMatchStore()
 const store: MatchStore = {

@@ -7,7 +7,9 @@ import { bearer } from './api-fixture.ts'
 import type { Client } from './feeds-fixture.ts'
 import { matchServer, OPERATOR, playerToken } from './match-fixture.ts'
 
-/** Leaves room for the other field. One Cyrillic letter makes V8 store the whole string with two bytes per character. */
+/**
+ * Leaves room for the other field. One Cyrillic letter makes V8 store the whole string with two bytes per character.
+ */
 const padding = (maxBytes: number) => 'я'.padEnd(maxBytes - 40, 'x')
 const view = ({ moves }: { moves: number }) => ({ moves, padding: padding(MAX_VIEW_BYTES) })
 

@@ -1,4 +1,5 @@
-// Prints the heap that a socket retains after each kind of message. It needs its own process, in which nothing else frees memory.
+// Prints the heap that a socket retains after each kind of message.
+// It needs its own process, in which nothing else frees memory.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import type { Rules } from '#src/backend/index.ts'

@@ -11,8 +11,8 @@ export const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true } a
 
 const importUrl = (path: string) => JSON.stringify(new URL(`../../../${path}`, import.meta.url).href)
 /**
- * Wraps the example's rules. Only the timers, one hand and the source of randomness differ, so every run deals the same cards.
- * The seed was chosen for a short game in which an 8 is played.
+ * Wraps the example's rules. Only the timers, one hand and the source of randomness differ, so every run deals the same
+ * cards. The seed was chosen for a short game in which an 8 is played.
  */
 const RULES = `
 import * as rules from ${importUrl('examples/cards/rules.js')}

@@ -42,8 +42,8 @@ export interface ClusterRequest {
   /** The parent of the data folder. Defaults to the system's temporary folder. */
   readonly folder?: string
   /**
-   * True if one test file starts the cluster for itself. Its nodes then stay in Jest's process group. By default, a cluster is
-   * shared by all files.
+   * True if one test file starts the cluster for itself. Its nodes then stay in Jest's process group.
+   * By default, a cluster is shared by all files.
    */
   readonly dedicated?: boolean
   /**

@@ -13,8 +13,8 @@ const NATIVE_PORT = 9042
 const START_TIMEOUT_MS = 240_000
 
 /**
- * Supports a single node only. Several nodes need an address each, and container addresses are not reachable from the host on
- * every platform.
+ * Supports a single node only.
+ * Several nodes need an address each, and container addresses are not reachable from the host on every platform.
  */
 export async function checkDocker(request: ClusterRequest): Promise<void> {
   if ((request.nodes ?? 1) !== 1) throw new ProviderUnavailableError('starts one node only')

@@ -55,14 +55,17 @@ const unusedNames: string[] = []
 
 const newName = () => `test_${v4().replaceAll('-', '').slice(0, 16)}`
 
-/** Returns a keyspace that does not exist yet. Prefer `emptyKeyspace`, unless the test creates or changes the schema. */
+/**
+ * Returns a keyspace that does not exist yet. Prefer `emptyKeyspace`, unless the test creates or changes the schema.
+ */
 export function testKeyspace(): Promise<TestKeyspace> {
   return connectTo(newName())
 }
 
 /**
- * Returns a keyspace that has every table, but no data and no settings. Keyspaces are reused, because creating one takes
- * seconds, and longer with every table that the node already has. Stop everything that uses it before you drop it.
+ * Returns a keyspace that has every table, but no data and no settings.
+ * Keyspaces are reused, because creating one takes seconds, and longer with every table that the node already has.
+ * Stop everything that uses it before you drop it.
  */
 export async function emptyKeyspace(): Promise<TestKeyspace> {
   const reusedName = unusedNames.pop()

@@ -23,7 +23,10 @@ export interface StoresUnderTest {
   dispose(): Promise<void>
 }
 
-/** Creates separate data for each combination of settings, because all servers that share a store must use the same settings. */
+/**
+ * Creates separate data for each combination of settings, because all servers that share a store must use the
+ * same settings.
+ */
 export type OpenStores = (sessionSettings: SessionSettings) => Promise<StoresUnderTest>
 
 const CALL_TIMEOUT_MS = 120_000

@@ -16,7 +16,9 @@ export interface Flood {
   readonly name: string
   readonly guestCount: number
   readonly intervalMs: number
-  /** The HTTP status, error code or type of socket message which shows that the server did the work. Defaults to 200. */
+  /**
+   * The HTTP status, error code or type of socket message which shows that the server did the work. Defaults to 200.
+   */
   readonly outcome?: number | string
   readonly closesSocket?: true
   readonly send: (region: DistantRegion, guest: Player, socket: WebSocket) => unknown
@@ -200,7 +202,9 @@ export function reopenMatches(socket: WebSocket, ids: readonly string[]): void {
   socket.send(JSON.stringify({ type: 'watch_matches', ids }))
 }
 
-/** A socket starts with the match of the player's ticket, which the server reads unless the player has another socket. */
+/**
+ * A socket starts with the match of the player's ticket, which the server reads unless the player has another socket.
+ */
 async function reconnect(region: DistantRegion, guest: Player, firstSocket: WebSocket) {
   firstSocket.terminate()
   const socket = region.connect(guest).on('error', () => {})

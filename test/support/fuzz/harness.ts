@@ -13,8 +13,8 @@ export interface Servers {
 }
 
 /**
- * Passes one valid sample to `mutate`, sends the result, and throws if a property is violated. Resolves with whether the payload
- * was accepted. `id` is unique, so that inputs share no user, key or rate limit.
+ * Passes one valid sample to `mutate`, sends the result, and throws if a property is violated.
+ * Resolves with whether the payload was accepted. `id` is unique, so that inputs share no user, key or rate limit.
  */
 export type Target<S> = (servers: S, mutate: (sample: unknown) => unknown, id: string) => Promise<boolean>
 

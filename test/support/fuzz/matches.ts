@@ -130,7 +130,10 @@ async function newMatchAmongStrangers(server: Server, userId: string): Promise<U
   return server.newMatch(userId, 'daily')
 }
 
-/** Sends a body to an unused match in the queue, or to a full lobby. `verify` checks an accepted body, and a rejected body must change nothing. */
+/**
+ * Sends a body to an unused match in the queue, or to a full lobby.
+ * `verify` checks an accepted body, and a rejected body must change nothing.
+ */
 function matchWrite(
   [method, action]: [string, string],
   queue: string,
@@ -167,7 +170,9 @@ function hostRequest(action: string, createSample: (match: Exact) => object): Ta
   }
 }
 
-/** Sends a message on a new socket of the player. Returns the messages that follow it, and the close code and reason. */
+/**
+ * Sends a message on a new socket of the player. Returns the messages that follow it, and the close code and reason.
+ */
 async function sendOnSocket({ app, request, advance }: Server, userId: string, message: string) {
   const session = bodyOf(await request('POST /game/start', toJson({ user_id: userId })))
   const { accept } = await upgrade(app, `/game/sessions/${session.session_id}/live`, bearer(OPERATOR))

@@ -123,7 +123,10 @@ function createHello(id: string, address: string): Hello {
 
 const PING = encodeFrame({ type: 'ping', seq: 1, targetHash: 0, hash: { low: 0, high: 0 } }, 1)
 
-/** Sends a hello and frames to the mesh port. A node responds to the frames if it accepts the hello, and disconnects otherwise. */
+/**
+ * Sends a hello and frames to the mesh port.
+ * A node responds to the frames if it accepts the hello, and disconnects otherwise.
+ */
 async function isGreeted(port: number, hello: unknown, frames: Uint8Array): Promise<boolean> {
   const body = Buffer.from(toJson(hello))
   const header = Buffer.from('GMHI......')

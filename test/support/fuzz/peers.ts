@@ -53,8 +53,8 @@ const MAIN = '10.0.0.1:7946'
 const PEER = '10.0.0.2:7946'
 
 /**
- * A main server and a hostile member of its mesh, in virtual time. Real processes would wait seconds for each registry poll or
- * gossip round, and real peers cannot be made to send these payloads.
+ * A main server and a hostile member of its mesh, in virtual time. Real processes would wait seconds for each registry
+ * poll or gossip round, and real peers cannot be made to send these payloads.
  */
 async function startMain() {
   const { runtime, advance } = manualRuntime()

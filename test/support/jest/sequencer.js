@@ -12,8 +12,8 @@ function estimatedSlowness({ path, duration, context }) {
 }
 
 /**
- * Jest starts the slowest files first. A fresh clone has no timings, so Jest goes by file size, and a short file that runs for a
- * minute would start last and leave the other workers idle.
+ * Jest starts the slowest files first. A fresh clone has no timings, so Jest goes by file size, and a short file that
+ * runs for a minute would start last and leave the other workers idle.
  */
 export default class Sequencer extends DefaultSequencer {
   sort(tests) {

@@ -24,7 +24,8 @@ process.removeAllListeners('warning').on('warning', (warning) => {
   if (!warning.message.startsWith('stripTypeScriptTypes')) printWarning?.(warning)
 })
 
-// Jest disconnects when the run ends or Jest is killed. Processes that a failed test left behind must not outlive the worker.
+// Jest disconnects when the run ends or Jest is killed.
+// Processes that a failed test left behind must not outlive the worker.
 process.once('disconnect', () => {
   killDescendants()
   process.exit()

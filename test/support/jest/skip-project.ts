@@ -8,7 +8,10 @@ export interface ProjectConfig {
   readonly testPathIgnorePatterns: readonly string[]
 }
 
-/** Skips the files of a project whose service cannot run on this machine. If they are required, as in CI, they run and fail. */
+/**
+ * Skips the files of a project whose service cannot run on this machine.
+ * If they are required, as in CI, they run and fail.
+ */
 export function skipProject(
   project: ProjectConfig,
   service: string,

@@ -2,7 +2,9 @@
 // of `it` or of a hook overrides the default.
 import { addEventHandler } from 'jest-circus'
 
-/** Generous, so that a busy machine never reaches it, and the more specific error of a helper's own limit comes first. */
+/**
+ * Generous, so that a busy machine never reaches it, and the more specific error of a helper's own limit comes first.
+ */
 const DEFAULT_TIMEOUT_MS = 600_000
 
 // Keeps the real functions, because some tests replace the timers.

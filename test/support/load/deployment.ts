@@ -11,7 +11,10 @@ import { Population, type PopulationOptions } from './population.ts'
 
 /** Matches every statement except each server's lease and token polls. */
 export const NOT_SERVER_POLLS = /^\w+ (?!servers$|cluster_values$)/
-/** With this TTL, a server polls sessions as often as tickets, so every period of `POLL_CYCLE_SECONDS` has the same idle load. */
+/**
+ * With this TTL, a server polls sessions as often as tickets, so every period of `POLL_CYCLE_SECONDS` has the
+ * same idle load.
+ */
 export const TTL_SECONDS = 90
 export const POLL_CYCLE_SECONDS = 30
 const WARM_UP_MS = 10_000

@@ -1,4 +1,5 @@
-// Site n owns the loopback addresses 127.0.n.*, so the proxy can tell from an address alone where a connection starts and ends.
+// Site n owns the loopback addresses 127.0.n.*, so the proxy can tell from an address alone where a connection
+// starts and ends.
 
 export const SITES = ['eu', 'us', 'asia'] as const
 export type Site = (typeof SITES)[number]

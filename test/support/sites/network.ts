@@ -85,7 +85,9 @@ export class Network {
   }
 }
 
-/** One direction of a connection. While it is cut, nothing arrives: neither data in flight nor the end of the stream. */
+/**
+ * One direction of a connection. While it is cut, nothing arrives: neither data in flight nor the end of the stream.
+ */
 class Link {
   readonly #delayMs: () => number
   readonly #isCut: () => boolean

@@ -1,4 +1,5 @@
-// The players who live near one site, each with a real SDK client. `players.ts` starts this process and calls its commands.
+// The players who live near one site, each with a real SDK client.
+// `players.ts` starts this process and calls its commands.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Agent, setGlobalDispatcher } from 'undici'
@@ -28,7 +29,10 @@ export interface Visit {
   readonly beganAtMs: number
   liveAtMs?: number
   sessionId?: string
-  /** The last acknowledged status. It is undefined while an exit is unacknowledged, because either status is then correct. */
+  /**
+   * The last acknowledged status.
+   * It is undefined while an exit is unacknowledged, because either status is then correct.
+   */
   status?: 'active' | 'exited' | undefined
   error?: string
 }
@@ -39,7 +43,9 @@ const visits: Promise<Visit>[] = []
 let visitTimer: NodeJS.Timeout | undefined
 
 const commands = {
-  /** Connects residents to a region, and resolves when all of them are live. `fallback` is their second-nearest region. */
+  /**
+   * Connects residents to a region, and resolves when all of them are live. `fallback` is their second-nearest region.
+   */
   async join(count: number, region: string, fallback?: string): Promise<void> {
     let client = await connectWithFallback(region, fallback)
     let remaining = count

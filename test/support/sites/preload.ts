@@ -1,4 +1,5 @@
-// Loaded with `--import` into servers and players. It sends their connections through the proxy, so that they run unmodified.
+// Loaded with `--import` into servers and players.
+// It sends their connections through the proxy, so that they run unmodified.
 import { Socket, type TcpSocketConnectOpts } from 'node:net'
 import { addressOf, parseAddress } from './addresses.ts'
 

@@ -23,7 +23,10 @@ export type RigOptions = Pick<ClusterRequest, 'neverKilled'>
 const READ_FROM_THREE_REPLICAS =
   "SELECT * FROM system_distributed.view_build_status WHERE keyspace_name = 'none' AND view_name = 'none'"
 
-/** The settings that docs/operate/multi-site.md recommends, and Cassandra's default snitch behavior, which prefers the nearest replica. */
+/**
+ * The settings that docs/operate/multi-site.md recommends, and Cassandra's default snitch behavior, which prefers the
+ * nearest replica.
+ */
 const NODE_SETTINGS = {
   paxos_state_purging: 'repaired',
   inter_dc_tcp_nodelay: 'true',
@@ -35,8 +38,9 @@ const PORTS = { native: 0, storage: 1, regional: 2, main: 4 }
 const PORT_COUNT = 6
 
 /**
- * Three sites on one machine, each with a Cassandra data center of one node and a regional server. All traffic between the
- * sites passes through `network`. Connections from the process that owns the rig are direct: they are neither delayed nor cut.
+ * Three sites on one machine, each with a Cassandra data center of one node and a regional server.
+ * All traffic between the sites passes through `network`.
+ * Connections from the process that owns the rig are direct: they are neither delayed nor cut.
  */
 export class Rig {
   readonly network = new Network()
@@ -81,7 +85,9 @@ export class Rig {
     return node
   }
 
-  /** Replaces all servers with new ones, and waits until main lists every region. `env` overrides the rig's settings. */
+  /**
+   * Replaces all servers with new ones, and waits until main lists every region. `env` overrides the rig's settings.
+   */
   async startServers(env: Env = {}): Promise<void> {
     await this.stopServers()
     this.#env = env
@@ -226,7 +232,9 @@ function siteOf(name: ServerName): Site {
   return name === 'main' ? 'eu' : name
 }
 
-/** Works even after SIGKILL: the shell's input closes when this process dies, and the pause lets Cassandra die first. */
+/**
+ * Works even after SIGKILL: the shell's input closes when this process dies, and the pause lets Cassandra die first.
+ */
 function removeOnExit(folder: string): void {
   const script = 'read _; [ ! -d "$0" ] || { sleep 1; rm -rf "$0"; }'
   spawn('sh', ['-c', script, folder], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] }).unref()

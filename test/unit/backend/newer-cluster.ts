@@ -65,8 +65,8 @@ function extendJson(json: string, name: string): string {
 }
 
 /**
- * The servers main, eu and us, in virtual time. Every mesh frame, HTTP message and lease is extended on its way, so each
- * server sees the others as if they ran a later version.
+ * The servers main, eu and us, in virtual time. Every mesh frame, HTTP message and lease is extended on its way, so
+ * each server sees the others as if they ran a later version.
  */
 export class NewerCluster {
   /** The original JSON of every message, by kind. */

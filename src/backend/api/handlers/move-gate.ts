@@ -10,9 +10,9 @@ const LIMITS = { burstUnits: MOVES_PER_SECOND, msPerUnit: 1_000 / MOVES_PER_SECO
 const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`
 
 /**
- * Decides when a move's time starts. A player's only move in flight enters its match's queue at once, and then skips the
- * load shedder's backlog, because the opponent's turn starts at that time too. Any other move waits in the backlog first,
- * on its sender's clock. A flood therefore gets at most five moves per account and second ahead of the others.
+ * Decides when a move's time starts. A player's only move in flight enters its match's queue at once, and then skips
+ * the load shedder's backlog, because the opponent's turn starts at that time too. Any other move waits in the backlog
+ * first, on its sender's clock. A flood therefore gets at most five moves per account and second ahead of the others.
  */
 export class MoveGate {
   readonly #attempts: TokenBuckets
@@ -33,7 +33,8 @@ export class MoveGate {
 
     const { userId } = caller
     if (!this.#attempts.tryCharge(userId, 1)) {
-      // Thousands of immediate responses would delay reading the other players' moves, and in the backlog, they could fill it.
+      // Thousands of immediate responses would delay reading the other players' moves, and in the backlog, they
+      // could fill it.
       await waitForShedder('low').catch(() => {})
       throw new RequestRejectedError('rate_limited', TOO_MANY_MOVES)
     }

@@ -31,7 +31,9 @@ export class Newcomers {
     this.#deps = deps
   }
 
-  /** Throws `overloaded` while moves are waiting. Use it for a read that no running match needs. Operators are exempt. */
+  /**
+   * Throws `overloaded` while moves are waiting. Use it for a read that no running match needs. Operators are exempt.
+   */
   checkCapacity(locals: RequestLocals): void {
     if (this.#isFull && locals.caller.kind !== 'operator') reject(locals)
   }

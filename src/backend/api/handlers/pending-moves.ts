@@ -3,8 +3,8 @@
 // would soon do nothing but reject retries. It therefore keeps a move until the move is applied, even if its sender
 // disconnects, and a copy of that move only waits for the same outcome.
 //
-// Waiting is pointless on a server that has lost the store. Clients do not repeat a move while their socket works, so such
-// a server must reject the move for its player to try another server.
+// Waiting is pointless on a server that has lost the store. Clients do not repeat a move while their socket works, so
+// such a server must reject the move for its player to try another server.
 import { Alarm } from '../../../base/alarm.ts'
 import type { ByteBudget } from '../../../base/byte-budget.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'

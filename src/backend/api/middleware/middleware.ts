@@ -88,7 +88,8 @@ export function createMiddleware({
     jsonBytes: jsonBytes(bodyOptions),
     matchBytes: jsonBytes({
       maxBytes: MAX_MATCH_BODY_BYTES,
-      // Only a quarter of the bytes count, so that five updates of the largest state per second use half of the rate limit.
+      // Only a quarter of the bytes count, so that five updates of the largest state per second use half of
+      // the rate limit.
       onRead({ locals }, body) {
         const json = body.toString()
         rateLimiter.charge(locals.caller, parsingCost(body.length / 4), isSlowToParse(json) ? { json } : {})

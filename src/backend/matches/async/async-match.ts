@@ -1,5 +1,6 @@
-// An asynchronous match lasts for weeks, and no server follows it unless a member has it open. This file has its limits.
-// `../policy.ts` compares it with a live match, `downtime.ts` keeps its clock, and `match-watchers.ts` delivers its changes.
+// An asynchronous match lasts for weeks, and no server follows it unless a member has it open. This file has its
+// limits. `../policy.ts` compares it with a live match, `downtime.ts` keeps its clock, and `match-watchers.ts`
+// delivers its changes.
 import type { OpenTurn, RulesMatch } from '../match.ts'
 
 const DAY_MS = 24 * 3_600_000
@@ -20,9 +21,14 @@ export const MAX_DURATION_MS = 365 * DAY_MS
 /** The most that pauses add to `MAX_DURATION_MS`. A match whose timer keeps failing could otherwise outlive its log. */
 const MAX_EXTENSION_MS = 60 * DAY_MS
 
-/** How long the store keeps a match after its last write, and a reminder after its due time, unless its handler shortens that. */
+/**
+ * How long the store keeps a match after its last write, and a reminder after its due time, unless its handler
+ * shortens that.
+ */
 export const ASYNC_MATCH_TTL_MS = 60 * DAY_MS
-/** For rows that must outlive the longest match although they are not rewritten with it, such as tickets and log chunks. */
+/**
+ * For rows that must outlive the longest match although they are not rewritten with it, such as tickets and log chunks.
+ */
 export const LONG_TTL_MS = 460 * DAY_MS
 
 /** Postpones the expiry of an asynchronous match after a player's event. Its clock must be settled. */

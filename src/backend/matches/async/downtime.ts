@@ -31,7 +31,8 @@ export interface DowntimeDeps {
 
 /**
  * The total time for which no server could use the store and stay up. The clocks of asynchronous matches leave it out.
- * The total changes only after a gap that has made every server's copy stale, so no two servers act on different totals.
+ * The total changes only after a gap that has made every server's copy stale, so no two servers act on
+ * different totals.
  */
 export class Downtime {
   readonly #deps: DowntimeDeps
@@ -110,7 +111,9 @@ function isIntact(row: DowntimeRow | undefined): boolean {
   return Number.isFinite(row?.aliveAtMs) && Number.isFinite(row?.downMs)
 }
 
-/** A gap counts in both directions, so that match time stays continuous if a clock jumps ahead and is then corrected. */
+/**
+ * A gap counts in both directions, so that match time stays continuous if a clock jumps ahead and is then corrected.
+ */
 function renewed(row: DowntimeRow | undefined, nowMs: number, uptimeMs: number): DowntimeRow {
   if (!row) return { version: 0, aliveAtMs: nowMs, downMs: 0 }
 

@@ -15,7 +15,10 @@ import { MAX_OPEN_SEATS } from './async-match.ts'
 
 /** Following a match keeps its row in memory, so a socket follows only the ones that it opened last. */
 const MAX_FOLLOWED_MATCHES = 3
-/** For all of a server's sockets. A state can grow at any time, so each counts as its queue's `max_state_kib`, if that is set. */
+/**
+ * For all of a server's sockets.
+ * A state can grow at any time, so each counts as its queue's `max_state_kib`, if that is set.
+ */
 const MAX_FOLLOWED_STATE_BYTES = 32 * 1024 * 1024
 /** The socket's other unfinished matches share one poll, at most this often, in case a change event was lost. */
 const SHARED_POLL_MS = 5_000
@@ -75,7 +78,10 @@ export interface MatchWatchersDeps {
   readonly runtime: Runtime
 }
 
-/** The sockets on this server that watch asynchronous matches. A row does not name them, so every server gets each change. */
+/**
+ * The sockets on this server that watch asynchronous matches.
+ * A row does not name them, so every server gets each change.
+ */
 export class MatchWatchers {
   readonly #deps: MatchWatchersDeps
   readonly #watches = new Map<string, Map<WatchFeed, Watch>>()

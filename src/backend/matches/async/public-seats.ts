@@ -1,5 +1,6 @@
-// In each queue, a player can have three public seats in which they have not moved yet. If they are the first to quit such a
-// match, the seat counts for a day, unless their first turn had not come after an hour, or the rules have changed since the start.
+// In each queue, a player can have three public seats in which they have not moved yet. If they are the first to quit
+// such a match, the seat counts for a day, unless their first turn had not come after an hour, or the rules have
+// changed since the start.
 import {
   isPrivate,
   isRunningWithRules,
@@ -29,7 +30,10 @@ export function hasUnplayedSeat(match: Match, userId: string): boolean {
   return member !== undefined && !(member.hasPlayed ?? member.moveTimesMs !== undefined)
 }
 
-/** Returns the holds on the player's ended seats, including expired holds. A player can have had several seats in one lobby. */
+/**
+ * Returns the holds on the player's ended seats, including expired holds.
+ * A player can have had several seats in one lobby.
+ */
 export function seatHolds(match: Match, userId: string): SeatHold[] {
   return match.members.filter((member) => member.userId === userId).flatMap(({ hold }) => hold ?? [])
 }

@@ -81,7 +81,9 @@ export function beginHosting(
   return placeOnFirstServer(match, config, hosting, NEW_WAIT, nowMs)
 }
 
-/** Begins the next epoch, which fences off the game server. Ends the match instead if it has used all of its failovers. */
+/**
+ * Begins the next epoch, which fences off the game server. Ends the match instead if it has used all of its failovers.
+ */
 export function failOver(match: HostedMatch, available: readonly string[], nowMs: number): Match {
   if (isEmpty(match)) return closeMatch(match, 'abandoned', nowMs)
   const serversUsed = match.hosting.epochs.filter(({ isAllocated }) => isAllocated).length

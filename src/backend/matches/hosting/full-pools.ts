@@ -4,7 +4,9 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import type { Match } from '../match.ts'
 import { MAX_ROUND_BACKOFF_MS } from './epochs.ts'
 
-/** Even with jitter, new matches back off for longer than running matches, so that running matches get capacity first. */
+/**
+ * Even with jitter, new matches back off for longer than running matches, so that running matches get capacity first.
+ */
 const FIRST_BACKOFF_MS = 2 * MAX_ROUND_BACKOFF_MS
 const MAX_BACKOFF_MS = 30_000
 const MAX_POOLS = 10_000
@@ -34,7 +36,9 @@ export class FullPools {
     this.#pools.set(key, { untilMs: this.#runtime.monotonicNowMs() + retryAfterMs + delayMs, failures })
   }
 
-  /** Resets the backoff after an allocation. A pause in progress continues, because other matches may still be waiting. */
+  /**
+   * Resets the backoff after an allocation. A pause in progress continues, because other matches may still be waiting.
+   */
   reset({ queue, pool }: Match): void {
     if (!this.has(queue, pool)) this.#pools.delete(`${queue} ${pool}`)
   }

@@ -17,8 +17,8 @@ export interface GameServerLivenessDeps {
 
 /**
  * Stores the heartbeats of game servers, and measures how long a game server has been silent. No clocks are compared.
- * Each Gamemesh server overwrites only its own entry, because in a shared entry, a write from a server with a fast clock
- * would hide the later heartbeats.
+ * Each Gamemesh server overwrites only its own entry, because in a shared entry, a write from a server with a fast
+ * clock would hide the later heartbeats.
  */
 export class GameServerLiveness {
   readonly #deps: GameServerLivenessDeps
@@ -40,8 +40,8 @@ export class GameServerLiveness {
   }
 
   /**
-   * Returns how long this server has seen neither a new heartbeat nor a new save. The first call returns 0. `match` must
-   * come from a read that began at `readAtMs`.
+   * Returns how long this server has seen neither a new heartbeat nor a new save. The first call returns 0.
+   * `match` must come from a read that began at `readAtMs`.
    */
   async silenceMs(match: Match, readAtMs: number, deadline: Deadline): Promise<number> {
     const { store, storeAvailableSinceMs, runtime } = this.#deps

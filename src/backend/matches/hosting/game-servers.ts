@@ -25,7 +25,9 @@ import { joinToken, serverToken } from './tokens.ts'
 
 /** The delay after a failed allocation in a failover, so that a brief allocator outage does not end the match. */
 const FAILOVER_RETRY_DELAY_MS = 1_000
-/** If a claim or an allocation is overdue by this long, other servers assume that the responsible server has crashed. */
+/**
+ * If a claim or an allocation is overdue by this long, other servers assume that the responsible server has crashed.
+ */
 export const ABANDONED_AFTER_MS = 2_000
 
 export interface GameServersDeps {
@@ -57,7 +59,10 @@ export class GameServers {
     this.#fullPools = new FullPools(deps.runtime)
   }
 
-  /** Returns the regions in which the queue can start a match. The list is empty while its allocator is failing everywhere. */
+  /**
+   * Returns the regions in which the queue can start a match.
+   * The list is empty while its allocator is failing everywhere.
+   */
   usableRegions(queue: string): readonly string[] {
     return this.#breakers.filter(queue, this.#deps.regions())
   }

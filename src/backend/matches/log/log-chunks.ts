@@ -1,5 +1,6 @@
-// The older entries of a log, in the `match_log` table. A chunk is the tail of a committed row, and every write that starts
-// from that row stores the same chunk. An attempt that loses or crashes therefore cannot add an entry or leave a gap.
+// The older entries of a log, in the `match_log` table.
+// A chunk is the tail of a committed row, and every write that starts from that row stores the same chunk.
+// An attempt that loses or crashes therefore cannot add an entry or leave a gap.
 import { recordName } from '../../../base/discards.ts'
 import { tryParseJson } from '../../../base/exact-json.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'

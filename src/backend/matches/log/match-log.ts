@@ -20,8 +20,8 @@ export interface LogRange {
 }
 
 /**
- * Adds the entries of one event. Exceeding a limit ends the log instead of failing the event. If the rules log their players'
- * input, one player could otherwise make an opponent's move or a timer fail.
+ * Adds the entries of one event. Exceeding a limit ends the log instead of failing the event.
+ * If the rules log their players' input, one player could otherwise make an opponent's move or a timer fail.
  */
 export function appendToLog<M extends Match>(match: M, entries: readonly LogEntry[]): M {
   if (entries.length === 0) return match

@@ -5,7 +5,9 @@ import type { MatchClock } from '../rules/match-clock.ts'
 import type { RulesEngine } from '../rules/rules-engine.ts'
 
 export const DEFAULT_AWAY_MS = 10_000
-/** Limits the writes that a player can cause by reconnecting. The time is in the row, so the limit holds across servers. */
+/**
+ * Limits the writes that a player can cause by reconnecting. The time is in the row, so the limit holds across servers.
+ */
 const MIN_CONNECT_INTERVAL_MS = 2_000
 
 export type PresenceChange =
@@ -17,7 +19,10 @@ export interface PresenceDeps {
   readonly clock: MatchClock
 }
 
-/** A game server knows for itself who is connected, so its match has presence only until the start. An asynchronous match has none. */
+/**
+ * A game server knows for itself who is connected, so its match has presence only until the start.
+ * An asynchronous match has none.
+ */
 export function hasPresence(match: Match): boolean {
   return isActive(match) && !match.isAsync && !(match.hosting && hasStarted(match))
 }

@@ -49,10 +49,11 @@ export async function handleReminder(
 }
 
 /**
- * Reading a match commits its overdue deadlines. The read is serial, because a stale row could end the reminders too early.
+ * Reading a match commits its overdue deadlines.
+ * The read is serial, because a stale row could end the reminders too early.
  *
- * A delayed write that relies on this reminder must not land once the sweep has passed it. Rewriting the row prevents that,
- * and so does storing a void match in place of a missing one.
+ * A delayed write that relies on this reminder must not land once the sweep has passed it.
+ * Rewriting the row prevents that, and so does storing a void match in place of a missing one.
  */
 function catchUpAndFence(
   { rows, reminders }: ReminderHandlerDeps,

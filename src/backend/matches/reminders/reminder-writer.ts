@@ -25,11 +25,16 @@ export interface ReminderWriterDeps {
   readonly log: Logger
 }
 
-/** Stores the reminders for the deadlines of live matches. After a mass disconnect, they wait here, so that they do not crowd out moves. */
+/**
+ * Stores the reminders for the deadlines of live matches.
+ * After a mass disconnect, they wait here, so that they do not crowd out moves.
+ */
 export class ReminderWriter {
   readonly #deps: ReminderWriterDeps
   readonly #queued = new Map<string, Reminder>()
-  /** When the last reminder that this server stored for each match is due. Forgetting it costs one redundant reminder. */
+  /**
+   * When the last reminder that this server stored for each match is due. Forgetting it costs one redundant reminder.
+   */
   readonly #storedDueAtMs = new BoundedMap<string, number>(MAX_MATCHES)
   readonly #slots = new Semaphore(MAX_WRITES_IN_FLIGHT)
   readonly #writes = new Set<Promise<void>>()
@@ -94,7 +99,9 @@ export class ReminderWriter {
     this.#droppedCount += 1
   }
 
-  /** Keeps its slot while it backs off, so that a failing store gets a few writes per second however many are queued. */
+  /**
+   * Keeps its slot while it backs off, so that a failing store gets a few writes per second however many are queued.
+   */
   async #attempt(matchId: string): Promise<boolean> {
     const { background, runtime } = this.#deps
     const reminder = this.#queued.get(matchId)

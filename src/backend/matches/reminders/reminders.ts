@@ -4,7 +4,10 @@ import type { MatchConfig } from '../match-config.ts'
 import { type MatchPolicy, policyOf } from '../policy.ts'
 import type { MatchStore } from '../ports.ts'
 
-/** Each topic has its own shards, so that a backlog in one does not delay the others. Stored keys depend on both numbers. */
+/**
+ * Each topic has its own shards, so that a backlog in one does not delay the others.
+ * Stored keys depend on both numbers.
+ */
 export const SHARDS = 4
 export const BUCKET_MS = 3_600_000
 /** Keeps a reminder ahead of the sweep, and limits the work that a repeating timer causes. */

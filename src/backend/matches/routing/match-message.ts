@@ -22,7 +22,9 @@ export interface MatchUpdate {
   readonly versions: readonly TicketChange[]
 }
 
-/** Returns undefined if the state alone cannot fit in a message, so that such a row does not wait in the sender's queue. */
+/**
+ * Returns undefined if the state alone cannot fit in a message, so that such a row does not wait in the sender's queue.
+ */
 export function serializeRow(match: Match): string | undefined {
   return stateLength(match) > MAX_ROW_BYTES ? undefined : JSON.stringify(match)
 }

@@ -156,7 +156,8 @@ export function isSendable({ status, hosting }: Match): boolean {
 }
 
 /**
- * Checks the structure of a row from another server. Its content is trusted, because that server can also write to the store.
+ * Checks the structure of a row from another server.
+ * Its content is trusted, because that server can also write to the store.
  * Callers keep the original object, because parsing would drop the optional fields that the schema does not list.
  */
 export function isValidRow(row: unknown): row is Match {

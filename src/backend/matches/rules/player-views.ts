@@ -35,7 +35,10 @@ export class PlayerViews {
     return views.get(userId)
   }
 
-  /** Runs `send`, and keeps the views that shared its event's round trip. `get` computes any others when they are needed. */
+  /**
+   * Runs `send`, and keeps the views that shared its event's round trip.
+   * `get` computes any others when they are needed.
+   */
   computeWithEvent(rules: QueueRules, match: Match, send: (viewers: readonly Viewer[]) => Match): Match {
     const viewers = this.#chooseViewers(rules, match)
     const next = send(viewers)

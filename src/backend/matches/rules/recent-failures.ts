@@ -75,7 +75,10 @@ export class RecentFailures {
     while (this.#isOverfull()) this.#evictOne()
   }
 
-  /** Returns the first failure of each bug, optionally in one match. The statistics call this often, which expires old failures. */
+  /**
+   * Returns the first failure of each bug, optionally in one match.
+   * The statistics call this often, which expires old failures.
+   */
   list(matchId?: string): RecentFailure[] {
     const oldestMs = this.#runtime.wallNowMs() - KEEP_MS
     this.#drop(({ atMs }) => atMs < oldestMs)
@@ -97,7 +100,10 @@ export class RecentFailures {
     return this.#failures.length > MAX_FAILURES || characters > MAX_STATE_CHARACTERS
   }
 
-  /** The most frequent bug makes room, so a flood evicts only itself. Its first match stays, because the console links to it. */
+  /**
+   * The most frequent bug makes room, so a flood evicts only itself.
+   * Its first match stays, because the console links to it.
+   */
   #evictOne(): void {
     const [first, second = first] = groupByBug(this.#failures).reduce((a, b) => (b.length > a.length ? b : a))
     this.#drop((failure) => failure === second)
@@ -112,7 +118,10 @@ function groupByBug(failures: readonly RecentFailure[]): RecentFailure[][] {
   return [...Map.groupBy(failures, ({ bugId }) => bugId).values()]
 }
 
-/** Returns the argument of `replayCall`. It has this event's random numbers, because the secret would reveal all later ones. */
+/**
+ * Returns the argument of `replayCall`.
+ * It has this event's random numbers, because the secret would reveal all later ones.
+ */
 export function serializeCall({ match, step, drawCount }: RecentFailure): string {
   const common = {
     event: step,

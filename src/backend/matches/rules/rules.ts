@@ -32,10 +32,14 @@ export interface Rules<State = unknown, Move = unknown, View = unknown> {
   view(state: State, userId: string): View
   /** Returns what anyone who knows the match ID may see, including the players. Without it, spectating is off. */
   spectate?(state: State): unknown
-  /** Lists the moves that a player can make now, for playtests and load tests. Servers never call it. The client takes the type of a move from here. */
+  /**
+   * Lists the moves that a player can make now, for playtests and load tests. Servers never call it.
+   * The client takes the type of a move from here.
+   */
   moves?(view: View, userId: string): readonly Move[]
   /**
-   * Names the parts of the state that a player must not know, so that a playtest can look for leaks. Servers never call it.
+   * Names the parts of the state that a player must not know, so that a playtest can look for leaks.
+   * Servers never call it.
    *
    * @example
    * ```ts
@@ -54,7 +58,10 @@ export interface RulesSecret {
   readonly in: readonly object[]
   /** Which of their elements or fields are secret. The default is all of them. */
   readonly keys?: readonly (string | number)[] | undefined
-  /** The values that each secret can have. Any other value, such as `null`, is not secret. By default, the secrets trade places. */
+  /**
+   * The values that each secret can have. Any other value, such as `null`, is not secret.
+   * By default, the secrets trade places.
+   */
   readonly values?: readonly unknown[] | undefined
 }
 
@@ -64,7 +71,8 @@ export interface RulesSecret {
  * - `start`: the match begins.
  * - `move`: a player called `match.move()`. The `move` can be any JSON value, so validate it.
  * - `timer`: the match time has reached `timerAtMs`.
- * - `answer`: your server's `onTask` hook has returned an `answer` to the pending `task`. Validate it as you would a move.
+ * - `answer`: your server's `onTask` hook has returned an `answer` to the pending `task`.
+ *   Validate it as you would a move.
  * - `join`: a player takes a free seat through backfill.
  * - `leave`: a member has left the match.
  * - `away` and `back`: a member has been disconnected for the queue's `away_seconds`, or has reconnected. They occur
@@ -88,11 +96,16 @@ export interface RulesContext {
   readonly queue: string
   /** What the lobby's host chose, or `null`. It can be any JSON value, so validate it at the `start`. */
   readonly settings: unknown
-  /** In a rematch, the last `summary` of the previous match. Otherwise `null`. Use it to swap sides or to keep a series score. */
+  /**
+   * In a rematch, the last `summary` of the previous match. Otherwise `null`.
+   * Use it to swap sides or to keep a series score.
+   */
   readonly previousSummary: unknown
   /** The match time. It starts as the wall time, never decreases, and stands still during an outage. */
   readonly nowMs: number
-  /** Returns a number from 0 up to 1. Players can neither predict it nor change it by resending a move or reconnecting. */
+  /**
+   * Returns a number from 0 up to 1. Players can neither predict it nor change it by resending a move or reconnecting.
+   */
   readonly random: () => number
 }
 
@@ -128,15 +141,22 @@ export type RulesOutcome<
   Task = unknown,
 > =
   | {
-      /** Rejects a move, a join or a start. The player receives this message, unless the move or join called `random`. */
+      /**
+       * Rejects a move, a join or a start. The player receives this message, unless the move or join called `random`.
+       */
       readonly error: string
-      /** The user IDs to reject at the start of a public match. The others return to the queue. Defaults to everyone. */
+      /**
+       * The user IDs to reject at the start of a public match. The others return to the queue. Defaults to everyone.
+       */
       readonly reject?: readonly string[] | undefined
     }
   | {
       /** Up to 16 KiB of JSON, or the queue's `max_state_kib`. */
       readonly state: State
-      /** When the next `timer` event is due, in match time. Omit it to keep a pending timer, or return `null` to cancel the timer. */
+      /**
+       * When the next `timer` event is due, in match time.
+       * Omit it to keep a pending timer, or return `null` to cancel the timer.
+       */
       readonly timerAtMs?: number | null | undefined
       /**
        * Up to 4 KiB of JSON for your server's `onTask` hook, whose answer arrives as an `answer` event. It replaces the
@@ -145,11 +165,17 @@ export type RulesOutcome<
       readonly task?: Task | null | undefined
       /** Ends the match, unless it is `null`. Every member receives the result. */
       readonly result?: Result | null | undefined
-      /** The user IDs of the members to remove. They cause no `leave` event, and cannot return unless the queue has `rejoin`. */
+      /**
+       * The user IDs of the members to remove.
+       * They cause no `leave` event, and cannot return unless the queue has `rejoin`.
+       */
       readonly remove?: readonly string[] | undefined
       /** What happened, for animations and replays. One event can log 4 KiB, and a match 1 MiB. */
       readonly log?: readonly RulesLogEntry<LogData>[] | undefined
-      /** The user IDs of the members who must act. Omit it to keep its value. In an asynchronous match, returning it sends `match.turn`. */
+      /**
+       * The user IDs of the members who must act. Omit it to keep its value.
+       * In an asynchronous match, returning it sends `match.turn`.
+       */
       readonly turn?: readonly string[] | undefined
       /** Up to 256 bytes of JSON that every member may see, such as the score. Omit it to keep its value. */
       readonly summary?: Summary | undefined

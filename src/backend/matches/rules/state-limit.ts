@@ -1,7 +1,7 @@
-// A match in a queue with `max_state_kib: 64` has 40 KiB of state when the studio lowers the setting, or rolls back to a
-// release without it. Under the new limit, every move would fail, and the players could not even see the game. The same
-// would happen on the old servers while a higher limit rolls out. So a match's limit only ever rises: each event stores
-// the queue's limit in the row if it is higher, and every server uses the higher of the row's limit and its own.
+// A match in a queue with `max_state_kib: 64` has 40 KiB of state when the studio lowers the setting, or rolls back to
+// a release without it. Under the new limit, every move would fail, and the players could not even see the game. The
+// same would happen on the old servers while a higher limit rolls out. So a match's limit only ever rises: each event
+// stores the queue's limit in the row if it is higher, and every server uses the higher of the row's limit and its own.
 import { MAX_RULES_STATE_BYTES, MAX_STATE_BYTES, MAX_VIEW_BYTES, type MatchConfig } from '../match-config.ts'
 import type { Match } from '../match.ts'
 import { toJson, TooLargeError } from './to-json.ts'

@@ -4,13 +4,18 @@ import type { Run } from './rules-runner.ts'
 export const TIMEOUT_MS = 250
 export const SUSPENSION_MS = 10_000
 
-/** Longer calls add to the queue's debt, as do all calls of a heavy caller. This is also the time limit while that debt is high. */
+/**
+ * Longer calls add to the queue's debt, as do all calls of a heavy caller.
+ * This is also the time limit while that debt is high.
+ */
 export const SLOW_MS = 20
 /** The shares of the server's time that a queue's slow calls, and all calls of one caller, can take. */
 export const QUEUE_SHARE = 0.25
 export const CALLER_SHARE = 0.05
 const MAX_CALLER_DEBT_MS = 500
-/** A caller is heavy while it exceeds this share. The burst excuses one slow call, such as during a garbage collection. */
+/**
+ * A caller is heavy while it exceeds this share. The burst excuses one slow call, such as during a garbage collection.
+ */
 const HEAVY_SHARE = 0.01
 const HEAVY_BURST_MS = 50
 /**

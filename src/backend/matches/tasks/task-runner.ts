@@ -72,13 +72,19 @@ class TaskFailedError extends Error {
  * so it has the same effect as a crash: the task stays pending until a server takes it over.
  */
 export class TaskRunner {
-  /** When the development server last loaded the studio's code. The new code may fix a task, so earlier attempts are retried immediately. */
+  /**
+   * When the development server last loaded the studio's code.
+   * The new code may fix a task, so earlier attempts are retried immediately.
+   */
   reloadedAtMs = -Infinity
 
   readonly #deps: TaskRunnerDeps
   /** The keys are match IDs. */
   readonly #attempts = new Map<string, Attempt>()
-  /** Each match's last attempt, so that a read does not repeat it. The row still names this server if the attempt failed or the read is stale. */
+  /**
+   * Each match's last attempt, so that a read does not repeat it.
+   * The row still names this server if the attempt failed or the read is stale.
+   */
   readonly #endedAttempts = new BoundedMap<string, { attemptKey: string; version: number }>(
     MAX_REMEMBERED_ATTEMPTS,
   )
@@ -108,7 +114,10 @@ export class TaskRunner {
     return this.#attempts.get(matchId)?.hasCalledHook ?? false
   }
 
-  /** Starts or cancels an attempt to match the committed row. If one starts, returns a promise for its end, which never rejects. */
+  /**
+   * Starts or cancels an attempt to match the committed row.
+   * If one starts, returns a promise for its end, which never rejects.
+   */
   accept(match: Attempt['match'], row: Match): Promise<void> | undefined {
     const { runId, background } = this.#deps
     const task = pendingTask(row)
@@ -207,7 +216,9 @@ export class TaskRunner {
     }
   }
 
-  /** Retries while the store is unavailable or the rules are throttled or paused, so that the hook need not run again. */
+  /**
+   * Retries while the store is unavailable or the rules are throttled or paused, so that the hook need not run again.
+   */
   async #commit({ match, canceled: { signal } }: Attempt, decide: MatchChange['decide']): Promise<void> {
     const { outageMonitor, background, runtime } = this.#deps
     const isPaused = () => match.row && isRunningWithRules(match.row) && match.row.timerFailure

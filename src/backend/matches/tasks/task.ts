@@ -1,6 +1,6 @@
 // A task is work that the rules cannot do themselves, such as a long search or a call to a service. The match's row has
-// the pending task, and names the server that runs it. This file changes the row, and `task-runner.ts` calls the studio's
-// hook. See docs/decisions/0023-tasks.md.
+// the pending task, and names the server that runs it.
+// This file changes the row, and `task-runner.ts` calls the studio's hook. See docs/decisions/0023-tasks.md.
 import { fnv1a } from '../../../base/rng.ts'
 import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
 import { isRunningWithRules, type Match, type PendingTask, type RulesMatch } from '../match.ts'
@@ -10,14 +10,22 @@ import { toJson } from '../rules/to-json.ts'
 /** Applies to a task, and to its answer. */
 export const MAX_TASK_BYTES = 4 * 1024
 export const TASK_STARTS_PER_SECOND = 2
-/** Limits what a match can cost while no player takes part. Retries do not count, or a long outage would strand the match. */
+/**
+ * Limits what a match can cost while no player takes part.
+ * Retries do not count, or a long outage would strand the match.
+ */
 export const MAX_TASKS_WITHOUT_MOVE = 200
 export const TASK_TIMEOUT_MS = 30_000
 /** Leaves time to commit the answer. It doubles with each attempt. */
 export const FIRST_TASK_RETRY_MS = TASK_TIMEOUT_MS + 10_000
-/** Retries end when the match expires. The range of the alert `GamemeshTasksFailing` must span three of these delays. */
+/**
+ * Retries end when the match expires. The range of the alert `GamemeshTasksFailing` must span three of these delays.
+ */
 export const MAX_TASK_RETRY_MS = 10 * 60_000
-/** If the runner is gone, only this share of the delay applies. A task that crashes its servers therefore still backs off. */
+/**
+ * If the runner is gone, only this share of the delay applies.
+ * A task that crashes its servers therefore still backs off.
+ */
 const GONE_RUNNER_SHARE = 0.1
 /** A server without the hook can only fail, so it leaves the other servers' sweeps this long to take over first. */
 const MISSING_HOOK_DELAY_MS = 30_000
@@ -43,7 +51,10 @@ export function serializeAnswer(answer: unknown): string {
   return toJson('answer', answer, MAX_TASK_BYTES)
 }
 
-/** Applies the `task` that the rules returned. An identical task stays pending, so that a player cannot restart a paid call. */
+/**
+ * Applies the `task` that the rules returned.
+ * An identical task stays pending, so that a player cannot restart a paid call.
+ */
 export function requestTask(match: RulesMatch, requested: unknown, nowMs: number): RulesMatch {
   if (requested === undefined) return match
   if (requested === null) return { ...match, task: undefined }
@@ -99,7 +110,10 @@ export function takeOverIfDue(deps: TakeoverDeps, match: Match, nowMs: number): 
   return { ...started, clock: match.clock, expiresAtMs: match.expiresAtMs }
 }
 
-/** Postpones the takeover, unless another server has already taken over. It restores `attempt`, because waiting is not a failure. */
+/**
+ * Postpones the takeover, unless another server has already taken over.
+ * It restores `attempt`, because waiting is not a failure.
+ */
 export function extendAttempt(
   { runId, clock }: Pick<TakeoverDeps, 'runId' | 'clock'>,
   match: Match,

@@ -13,7 +13,10 @@ export interface CatchUpDeps extends TakeoverDeps {
   readonly runtime: Runtime
 }
 
-/** Commits the schedule's deadlines that were due at `atMs`: fires the timer, ends a match that has exceeded its maximum duration, and takes over its task. */
+/**
+ * Commits the schedule's deadlines that were due at `atMs`: fires the timer, ends a match that has exceeded its maximum
+ * duration, and takes over its task.
+ */
 export function catchUp(deps: CatchUpDeps, match: Match, atMs: number): Match {
   return takeOverIfDue(deps, expire(deps, deps.rules.fireTimer(match, atMs), atMs), atMs)
 }
@@ -28,7 +31,10 @@ export function hasPassedDeadline(deps: CatchUpDeps, match: Match, atMs: number)
   return deps.rules.isTimerDue(match, atMs) || expire(deps, match, atMs) !== match
 }
 
-/** Returns how much longer a due timer must wait. Otherwise, a player could cut off an opponent's last move with any request. */
+/**
+ * Returns how much longer a due timer must wait.
+ * Otherwise, a player could cut off an opponent's last move with any request.
+ */
 export function remainingGraceMs({ runId, clock, runtime }: CatchUpDeps, match: Match): number {
   if (!isRunningWithRules(match)) return 0
   if (hasPresence(match) && connectedMembers(match).every(({ server }) => server === runId)) return 0

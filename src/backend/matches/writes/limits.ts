@@ -4,8 +4,8 @@ import { MatchRejectedError } from '../errors.ts'
 import { TIMER_GRACE_MS } from './catch-up.ts'
 
 /**
- * The longest time for which an operation keeps the next one waiting. A lost statement would otherwise block its row long
- * after the store has recovered. Overlapping is safe, because every write is conditional.
+ * The longest time for which an operation keeps the next one waiting. A lost statement would otherwise block its row
+ * long after the store has recovered. Overlapping is safe, because every write is conditional.
  */
 export const MAX_LOCK_MS = 2_000
 /** Clients keep trying for two minutes, so a move that reaches this limit still gets another attempt. */

@@ -22,7 +22,10 @@ export function matchLock(matchId: string, userId?: string): RowLock {
   return { row: `match ${matchId}`, userId }
 }
 
-/** Runs this server's operations on each row one at a time, so that they neither contend in the store nor fill the store limit. */
+/**
+ * Runs this server's operations on each row one at a time, so that they neither contend in the store nor fill
+ * the store limit.
+ */
 export class RowLocks {
   readonly #runtime: Runtime
   /** The first waiter of each row is running. */

@@ -29,8 +29,8 @@ interface Entry {
 }
 
 /**
- * This server's in-memory view of the cluster. The view is built from heartbeats and the mesh, so it does not need to be
- * saved.
+ * This server's in-memory view of the cluster.
+ * The view is built from heartbeats and the mesh, so it does not need to be saved.
  *
  * Availability is computed on demand with the monotonic clock, so it needs no timer and is not affected by changes to
  * the wall clock.

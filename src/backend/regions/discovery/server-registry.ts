@@ -64,7 +64,10 @@ const storedLease = z.object({
   descriptor: serverDescriptor,
   /** The address of the server's mesh node. */
   meshAddress: z.string(),
-  /** The time of the last renewal. Failure detection only checks whether it has changed, so clock skew does not matter there. */
+  /**
+   * The time of the last renewal.
+   * Failure detection only checks whether it has changed, so clock skew does not matter there.
+   */
   renewedAt: z.number(),
   /** The recent outages of the cluster, which pause match clocks. Absent if the server does not know them. */
   outages: outageList.exactOptional(),
@@ -111,7 +114,10 @@ export interface RegistryContent {
 
 /** The list of live servers. It is kept in the shared store, and servers use it to discover each other. */
 export interface ServerRegistry {
-  /** Creates or renews a server's lease, which expires after `ttlMs`. Also writes `toLastRenewalRow`, which never expires. */
+  /**
+   * Creates or renews a server's lease, which expires after `ttlMs`.
+   * Also writes `toLastRenewalRow`, which never expires.
+   */
   renewLease(server: ServerLease, ttlMs: number): Promise<void>
   read(): Promise<RegistryContent>
   /** Writes a row that never expires. The last write wins, regardless of the writers' clocks. */

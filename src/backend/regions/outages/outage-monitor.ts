@@ -45,7 +45,10 @@ export interface OutageMonitorDeps {
 export class OutageMonitor {
   /** When the cluster last came back from an outage, as of this server's start. */
   restartedAtMs = -Infinity
-  /** The last lease renewal of any server. If it is not set before `start`, all earlier time counts as an outage at first. */
+  /**
+   * The last lease renewal of any server.
+   * If it is not set before `start`, all earlier time counts as an outage at first.
+   */
   lastRenewal: PeerOutages | undefined
   readonly #deps: OutageMonitorDeps
   readonly #stop = new AbortController()

@@ -7,8 +7,8 @@ import { StoreUnavailableError } from '../errors.ts'
 import { describeMigration, describeWriter, isLaterVersion, parseVersion } from '../writer-version.ts'
 
 /**
- * Raise this number only if the previous version would misread the data, because operators must then stop the cluster to
- * export and import it. A new table or field needs no new format.
+ * Raise this number only if the previous version would misread the data, because operators must then stop the cluster
+ * to export and import it. A new table or field needs no new format.
  */
 export const FORMAT = 14
 

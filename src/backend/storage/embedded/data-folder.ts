@@ -162,7 +162,9 @@ export function currentSettings(environment: Environment): SessionSettings | und
   return environment.root.get(SETTINGS_KEY)
 }
 
-/** Applies `change` to the folder's session settings. Running servers detect the change and reject new start requests. */
+/**
+ * Applies `change` to the folder's session settings. Running servers detect the change and reject new start requests.
+ */
 export async function updateFolderSettings(
   dataDir: string,
   change: Partial<SessionSettings>,

@@ -13,7 +13,10 @@ const LONG_STRING_LENGTH = 64
 /** The bytes of a stored key that cannot be decoded. A table accepts them as a key, so the row can still be deleted. */
 export type RawKey = Buffer
 
-/** Every table whose keys can come from outside uses this encoding. It sorts as the default of lmdb-js does, but accepts any string. */
+/**
+ * Every table whose keys can come from outside uses this encoding.
+ * It sorts as the default of lmdb-js does, but accepts any string.
+ */
 export const keyEncoder = {
   writeKey(key: lmdb.Key, target: Uint8Array, start: number): number {
     const bytes = encodeKey(key)

@@ -164,15 +164,17 @@ export function putScore({ tables }: Environment, id: string, row: StoredScore):
   tables.players.putSync(id, `${row.score} ${row.timestamp} ${row.metadataStamp} ${row.metadata ?? ''}`)
 }
 
-/** Scans the whole ranking, because a damaged score does not say where its entry is. Call it inside a write transaction. */
+/**
+ * Scans the whole ranking, because a damaged score does not say where its entry is. Call it inside a write transaction.
+ */
 export function removeFromRanking({ tables }: Environment, id: string): void {
   const keys = Array.from(tables.ranking.getKeys().filter((key) => decodePlayerId(key) === id))
   for (const key of keys) tables.ranking.removeSync(key)
 }
 
 /**
- * Parses a value of the `players` table, or returns undefined if it is damaged. The metadata is not parsed, so even large
- * metadata is cheap to read.
+ * Parses a value of the `players` table, or returns undefined if it is damaged.
+ * The metadata is not parsed, so even large metadata is cheap to read.
  */
 export function parseScore(text: string): StoredScore | undefined {
   const [, score, timestamp, metadataStamp, metadata] = /^(-?\d+) (\d+) (\d+) (.+)?$/s.exec(text) ?? []

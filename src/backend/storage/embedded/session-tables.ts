@@ -280,7 +280,10 @@ export class SessionTables {
       void this.#environment.tables.relocations.put([sessionId, epoch], relocation)
   }
 
-  /** Deletes a session whose rows cannot be decoded. It scans the lists, because the session's user and region are unknown. */
+  /**
+   * Deletes a session whose rows cannot be decoded.
+   * It scans the lists, because the session's user and region are unknown.
+   */
   removeUnreadable(sessionId: string): void {
     const { sessions, users, regions, lastSeen, relocations } = this.#environment.tables
     const id = idKey(sessionId)

@@ -162,8 +162,8 @@ function read(
 }
 
 /**
- * Pauses the request and returns a `too_many_uploads` error. The parser keeps its buffer until the connection closes, so
- * pausing is necessary to stop the buffer from growing.
+ * Pauses the request and returns a `too_many_uploads` error.
+ * The parser keeps its buffer until the connection closes, so pausing is necessary to stop the buffer from growing.
  */
 function overBudget(req: Request): RequestRejectedError {
   req.pause()

@@ -13,7 +13,10 @@ export const REQUESTS_PER_TURN = 16
  * together share one write to the store, and larger writes are more efficient.
  */
 const QUEUE_RATIO_PER_TURN = 1 / 100
-/** A long queue of sockets gets a larger share of each turn, because the players who are back would otherwise delay the rest. */
+/**
+ * A long queue of sockets gets a larger share of each turn, because the players who are back would otherwise
+ * delay the rest.
+ */
 const SOCKET_RATIO_PER_TURN = 1 / 12
 /** Admitting a socket takes a millisecond or two, and clients reconnect if a long turn makes their pongs late. */
 export const MAX_SOCKETS_PER_TURN = 96
@@ -83,8 +86,8 @@ export class LoadShedder {
   /**
    * Resolves when a move may run, however long that takes. Such a move skips the backlog of other requests.
    *
-   * It is rejected if its queue is full, or if its sender had left before it was read. That happens after a freeze, when
-   * the player has long since sent the move to another server.
+   * It is rejected if its queue is full, or if its sender had left before it was read.
+   * That happens after a freeze, when the player has long since sent the move to another server.
    */
   async admitMove(locals: RequestLocals, isDisconnected: () => boolean): Promise<void> {
     if (this.#highPriorityQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
@@ -96,14 +99,17 @@ export class LoadShedder {
   }
 
   /**
-   * Resolves when a match's timer may fire. After a long turn of the event loop, hundreds of timers can be due, and firing
-   * them all at once would make the next turn even longer. Each match has only one, which bounds the queue.
+   * Resolves when a match's timer may fire. After a long turn of the event loop, hundreds of timers can be due, and
+   * firing them all at once would make the next turn even longer. Each match has only one, which bounds the queue.
    */
   admitTimer(): Promise<void> {
     return this.#wait((resume) => this.#highPriorityQueue.push(resume))
   }
 
-  /** Resolves when a new socket may load its player. There is no timeout, because a rejected player would reconnect at once. */
+  /**
+   * Resolves when a new socket may load its player.
+   * There is no timeout, because a rejected player would reconnect at once.
+   */
   admitSocket(socket: object): Promise<void> {
     return this.#wait((resume) => this.#socketQueue.set(socket, resume))
   }

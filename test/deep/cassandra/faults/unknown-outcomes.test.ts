@@ -111,8 +111,8 @@ async function withHealthyStore(policy: SessionPolicy, use: (store: SessionRepos
 }
 
 /**
- * Reads the whole list, as a server's expiry sweep does. A start that races its own retry leaves rows in the region that
- * lost, and this read removes them.
+ * Reads the whole list, as a server's expiry sweep does.
+ * A start that races its own retry leaves rows in the region that lost, and this read removes them.
  */
 async function readActiveList(store: SessionRepository, region: string): Promise<void> {
   let after: ListPosition | undefined

@@ -87,7 +87,9 @@ export function watchFlushes(unsafe?: string): Promise<SystemCall[]> {
   })
 }
 
-/** Holds the flushes of one server's starts, and returns whether another server on the same folder shows any of them. */
+/**
+ * Holds the flushes of one server's starts, and returns whether another server on the same folder shows any of them.
+ */
 export function showsUnflushedSession(unsafe?: string): Promise<boolean> {
   return withFolder(async (folder, cleanup) => {
     const reader = await serve(folder, cleanup, { unsafe })

@@ -1,4 +1,5 @@
-// Drains a region of real servers on the embedded store. The balance is tested on virtual time, in test/unit/backend/regions.
+// Drains a region of real servers on the embedded store.
+// The balance is tested on virtual time, in test/unit/backend/regions.
 import { expect, it } from '@jest/globals'
 import { InProcessCluster, waitForRegions } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'

@@ -52,7 +52,8 @@ export class FaultyRegions {
   readonly urlOf = (server: string): string => this.#urls.get(server) ?? ''
 
   /**
-   * Registers a stub under a unique name that ranks after eu, so it receives only starts that prefer it or that eu fails.
+   * Registers a stub under a unique name that ranks after eu, so it receives only starts that prefer it or
+   * that eu fails.
    */
   async stub(
     behavior: Behavior,

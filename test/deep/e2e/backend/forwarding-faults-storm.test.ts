@@ -122,7 +122,10 @@ describe('with real processes', () => {
       status: '499',
     })
 
-  /** Resumes sessions while main's first choice is frozen, and ends them. Throws unless main has tried that region for each. */
+  /**
+   * Resumes sessions while main's first choice is frozen, and ends them.
+   * Throws unless main has tried that region for each.
+   */
   async function leaveStaleStarts() {
     await eventually('main forwards to eu', async () => {
       const { body } = await call('main', 'POST /game/start', { user_id: crypto.randomUUID(), region: 'eu' })

@@ -13,7 +13,9 @@ import { serveInMemory } from '#support/simulation/world/sim-http.ts'
 const GAMES = 50
 const MOVES_PER_GUEST = 24
 const SOCKETS_PER_GUEST = 3
-/** Code takes no virtual time, so each event loop turn takes this long. A flood then takes over four seconds to drain. */
+/**
+ * Code takes no virtual time, so each event loop turn takes this long. A flood then takes over four seconds to drain.
+ */
 const TURN_MS = 30
 const THINKING_MS = 300
 /** The benchmark allows 2 seconds for six moves. */

@@ -48,7 +48,10 @@ async function post(name: Name, path: string, body: object, headers: Record<stri
   return { status: response.status, body: (await response.json()) as { session_id: string; region: string } }
 }
 
-/** Waits until a start through main2 that prefers one region runs in the other. A busy machine can hide a region briefly. */
+/**
+ * Waits until a start through main2 that prefers one region runs in the other.
+ * A busy machine can hide a region briefly.
+ */
 async function untilPlaced(preferred: string, actual: string): Promise<void> {
   await eventually(`a session for ${preferred} starts in ${actual}`, async () => {
     const { body } = await post('main2', '/game/start', { user_id: crypto.randomUUID(), region: preferred })

@@ -9,7 +9,9 @@ import { type Address, InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
 import { LARGE_QUEUE, SIZED_RULES, writeQueueFile } from '#support/queues.ts'
 
-/** The ticket's data chooses the bug. A message has the call's input, so a replay with other input has another message. */
+/**
+ * The ticket's data chooses the bug. A message has the call's input, so a replay with other input has another message.
+ */
 const RULES = `const fail = (...input) => { throw new Error(JSON.stringify([Date.now(), Math.random(), ...input])) }
 export function reduce(state, event, { nowMs, random, players, queue }, bug = state?.bug ?? players[0].data) {
   if (event.type === bug && event.move !== 'ok') fail(state?.count, random(), players, queue)

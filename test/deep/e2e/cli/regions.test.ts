@@ -31,7 +31,9 @@ async function startIn(region: string, userId: string): Promise<void> {
   })
 }
 
-/** A server that is frozen during a write keeps the folder's lock. A command in this process would wait for it forever. */
+/**
+ * A server that is frozen during a write keeps the folder's lock. A command in this process would wait for it forever.
+ */
 async function freezeMainBetweenWrites(): Promise<void> {
   await eventually('eu can write while main is frozen', async () => {
     main.freeze()

@@ -1,4 +1,5 @@
-// A stand-in for Agones. It follows pkg/allocation/go/allocation.swagger.json and the SDK's REST reference in the Agones repository.
+// A stand-in for Agones.
+// It follows pkg/allocation/go/allocation.swagger.json and the SDK's REST reference in the Agones repository.
 import { once } from 'node:events'
 import { copyFileSync, readFileSync } from 'node:fs'
 import type { Server } from 'node:http'

@@ -1,7 +1,10 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 
-/** A TCP proxy that can drop the responses to moves, or what the server sends on WebSockets. Requests always get through. */
+/**
+ * A TCP proxy that can drop the responses to moves, or what the server sends on WebSockets.
+ * Requests always get through.
+ */
 export async function startLossyProxy(target: string) {
   const { hostname, port } = new URL(target)
   const waitingForResponse = new Set<Socket>()

@@ -12,8 +12,8 @@ const DEADLINES_MS = [1_000, 4_000]
 const MAX_WAIT_MS = 90_000
 const POLL_MS = 50
 /**
- * The pause between a player's calls while the test is not counting responses. At full speed, the players would starve a
- * restarting node of CPU and build up thousands of calls to verify.
+ * The pause between a player's calls while the test is not counting responses.
+ * At full speed, the players would starve a restarting node of CPU and build up thousands of calls to verify.
  */
 const BACKGROUND_PAUSE_MS = 1_000
 

@@ -17,7 +17,9 @@ export const view = (state) => state`
 
 const FLOOD_CONNECTIONS = 4_000
 const FLOOD_SOCKETS = 700
-/** The part of the turn that passes before a restart. It is longer than the margin, so a refund of it fails the test. */
+/**
+ * The part of the turn that passes before a restart. It is longer than the margin, so a refund of it fails the test.
+ */
 const THINKING_MS = 10_000
 /** A pause starts at the last lease renewal or probe before the fault. */
 const MARGIN_MS = 3_000

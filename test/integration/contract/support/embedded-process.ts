@@ -1,9 +1,9 @@
 /**
  * A server process on an embedded data folder, for multi-process tests.
  *
- *    race <dataDir> <user>...   waits for a line on stdin, starts all users concurrently, and prints the results as JSON
- *    load <dataDir> <region>    starts new users until it is killed, and prints each acknowledged session ID
- *    read <dataDir>             reads once, prints a line, and blocks with its read transaction still open
+ * race <dataDir> <user>...   waits for a line on stdin, starts all users concurrently, and prints the results as JSON
+ * load <dataDir> <region>    starts new users until it is killed, and prints each acknowledged session ID
+ * read <dataDir>             reads once, prints a line, and blocks with its read transaction still open
  */
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'

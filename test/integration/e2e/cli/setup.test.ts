@@ -88,7 +88,9 @@ describe('the pinned Node', () => {
   const itWithShell = itNeeding('a POSIX shell')
   const hasPinnedNode = () => existsSync(join(root, 'node_modules/.bin/node'))
 
-  /** Stands in for npm. It installs a package that contains Node, or records which Node would install the dependencies. */
+  /**
+   * Stands in for npm. It installs a package that contains Node, or records which Node would install the dependencies.
+   */
   const NPM = `#!/bin/sh
     if [ "$1" = ci ]; then rm -f node_modules/.bin/node; exit; fi
     if [ "$2" = --no-save ]; then command -v node >installed-with; exit; fi

@@ -1,4 +1,5 @@
-// Tests the TypeScript client against real servers. The scenarios that apply to every client are in test/deep/conformance.
+// Tests the TypeScript client against real servers.
+// The scenarios that apply to every client are in test/deep/conformance.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'

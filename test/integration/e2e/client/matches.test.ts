@@ -1,4 +1,5 @@
-// Page reloads and aborted calls against real servers. The scenarios that apply to every client are in test/deep/conformance.
+// Page reloads and aborted calls against real servers.
+// The scenarios that apply to every client are in test/deep/conformance.
 import { randomUUID } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
 import { connect, type GameSession, type Match, type MatchEvents } from '#src/client/index.ts'

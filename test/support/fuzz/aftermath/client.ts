@@ -27,7 +27,9 @@ export class History {
 /** A field's value, or a function that generates a hostile one. */
 type Fields = Readonly<Record<string, unknown>>
 
-/** Sends the requests of one scenario. It has its own random stream, so its strings do not depend on the store's timing. */
+/**
+ * Sends the requests of one scenario. It has its own random stream, so its strings do not depend on the store's timing.
+ */
 export class Client {
   readonly server: StoredServer
   readonly history: History

@@ -50,8 +50,8 @@ const LOGGED_BUG = new RegExp(`^\\{"level":"(warn|error)"|"message":"[^"]*failed
 export type StoredServer = Awaited<ReturnType<typeof startStoredServer>>
 
 /**
- * Starts a server with a real store and virtual time. Time stands still while the store is busy, so nothing times out on
- * a slow machine. `store` has the variables that select the store.
+ * Starts a server with a real store and virtual time. Time stands still while the store is busy, so nothing times out
+ * on a slow machine. `store` has the variables that select the store.
  */
 export async function startStoredServer(store: Env, startMs: number, seed: number) {
   const { log, lines } = recordingLogger()

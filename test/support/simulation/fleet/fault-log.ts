@@ -1,4 +1,6 @@
-/** Servers can react to a fault for this long after its end, because their checks time out and their views are cached. */
+/**
+ * Servers can react to a fault for this long after its end, because their checks time out and their views are cached.
+ */
 export const AFTERMATH_MS = 10_000
 
 /**
@@ -22,7 +24,9 @@ interface Period {
   endMs: number
 }
 
-/** Records when the injected faults affected each server, so that no checker relies on what a server says about itself. */
+/**
+ * Records when the injected faults affected each server, so that no checker relies on what a server says about itself.
+ */
 export class FaultLog {
   readonly #periods: Period[] = []
   readonly #trueMs: () => number

@@ -178,8 +178,8 @@ const LOBBY_SEED_INTERVAL = 3
 const REMATCH_SEED_INTERVAL = 5
 const SHARE_WITH_SHUTDOWN = 0.4
 /**
- * The outbox sweep lags by most of a fault window, so it meets due reminders under faults only after a shutdown. The last
- * two shutdowns end just before and long after the rows expire.
+ * The outbox sweep lags by most of a fault window, so it meets due reminders under faults only after a shutdown.
+ * The last two shutdowns end just before and long after the rows expire.
  */
 const SHUTDOWNS_MS = [60_000, 60_000, 4 * 3_600_000, ROW_TTL_MS - 8_000, ROW_TTL_MS * 2]
 const SLOW_START_SHARES = [0, 0.3, 0.8]

@@ -322,7 +322,9 @@ export class FleetServer {
     }
   }
 
-  /** Servers follow the store's clock, so each one misreads it by its machine's skew. They would otherwise have no skew. */
+  /**
+   * Servers follow the store's clock, so each one misreads it by its machine's skew. They would otherwise have no skew.
+   */
   #storeNowMs(): number {
     return this.clock.wallMs() - this.clock.errorMs + this.#world.storeClockErrorMs
   }

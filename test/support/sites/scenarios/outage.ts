@@ -153,7 +153,9 @@ export async function runOutage(
   }
 }
 
-/** Returns the time from the loss of the site to the end of the player's longest wait, or Infinity if it has not ended. */
+/**
+ * Returns the time from the loss of the site to the end of the player's longest wait, or Infinity if it has not ended.
+ */
 export function recoveryMs(scores: Resident['scores'], lostAtMs: number): number {
   if (!scores.some(({ sentAtMs }) => sentAtMs > lostAtMs)) return Infinity
   // A score that was in flight may or may not have been saved in time, so the first one that was sent later counts too.

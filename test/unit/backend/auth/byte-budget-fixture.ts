@@ -24,7 +24,9 @@ const RULES: Rules = {
   spectate: view,
 }
 
-/** Counts the bytes of the matches that the server reads. Its `move` is an operator's, so it costs the player nothing. */
+/**
+ * Counts the bytes of the matches that the server reads. Its `move` is an operator's, so it costs the player nothing.
+ */
 export function meteredServer() {
   const store = memoryMatchStore()
   const traffic = { readBytes: 0 }

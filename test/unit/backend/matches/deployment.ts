@@ -18,7 +18,10 @@ const RESPONSE_STEP_MS = 10
 
 export type DeployedServer = Awaited<ReturnType<Deployment['start']>>
 
-/** Servers that are composed as in production, and that start and crash independently. They share a store, on virtual time. */
+/**
+ * Servers that are composed as in production, and that start and crash independently.
+ * They share a store, on virtual time.
+ */
 export class Deployment {
   readonly #scheduler = new Scheduler()
   readonly #store = memoryMatchStore()

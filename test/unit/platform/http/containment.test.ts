@@ -39,7 +39,10 @@ function createServer() {
 
 const get = (path: string, headers = '') => `GET ${path} HTTP/1.1\r\nhost: localhost\r\n${headers}\r\n`
 
-/** Sends `request` on one connection, and checks that it is closed, the error is logged, and an older connection still works. */
+/**
+ * Sends `request` on one connection, and checks that it is closed, the error is logged, and an older
+ * connection still works.
+ */
 async function expectContained(request: string, options: Partial<ListenOptions> = {}) {
   const { app, log, logLines } = createServer()
   const listener: RequestListener = (req, res) => (req.url === '/throw' ? bug() : app(req, res))

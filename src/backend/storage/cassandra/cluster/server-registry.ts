@@ -14,7 +14,10 @@ import type { ConsistencyLevels } from '../connection/levels.ts'
 /** The partition key. All rows share one partition, so that one query can read them. */
 export const PARTITION = 'servers'
 const NO_TTL = 0
-/** Keeps the newest timestamp readable after the leases have expired. An export skips it, like every registry row with a TTL. */
+/**
+ * Keeps the newest timestamp readable after the leases have expired.
+ * An export skips it, like every registry row with a TTL.
+ */
 const LAST_WRITE = { name: 'last write', entry: '' }
 const LAST_WRITE_TTL_SECONDS = 365 * 86_400
 const READ_CLOCK = "SELECT currentTimestamp() AS time FROM system.local WHERE key = 'local'"
@@ -24,7 +27,9 @@ export class CassandraServerRegistry implements ServerRegistry {
   readonly #client: cassandra.Client
   readonly #table: string
   readonly #levels: ConsistencyLevels
-  /** Each renewal exceeds the newest timestamp in the registry, so a lease written with a wrong clock cannot hide it. */
+  /**
+   * Each renewal exceeds the newest timestamp in the registry, so a lease written with a wrong clock cannot hide it.
+   */
   #newestMicros = 0
 
   constructor(client: cassandra.Client, keyspace: string, levels: ConsistencyLevels) {

@@ -37,7 +37,9 @@ export class RankingStateCache {
     return this.#state.refillStamp
   }
 
-  /** Never waits for the store. Without a recent state, every score needs an entry, because an extra one is harmless. */
+  /**
+   * Never waits for the store. Without a recent state, every score needs an entry, because an extra one is harmless.
+   */
   needsEntry(position: Position): boolean {
     return this.#isExpired() || this.#state.isRefilling || meetsCutoff(position, this.#state.cutoff)
   }

@@ -2,8 +2,8 @@ import { REMOVAL_TTL_SECONDS } from '../../../players/player-row.ts'
 import { SESSION_CQL } from '../sessions/session-columns.ts'
 
 /**
- * Raise this number only if the previous version would misread the data, because operators must then stop the cluster to
- * export and import it. A new table, column or field needs no new format: add a `SchemaStep` instead.
+ * Raise this number only if the previous version would misread the data, because operators must then stop the cluster
+ * to export and import it. A new table, column or field needs no new format: add a `SchemaStep` instead.
  */
 export const FORMAT = 12
 

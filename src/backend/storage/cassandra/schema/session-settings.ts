@@ -12,8 +12,8 @@ const SESSION_SETTINGS = 'session_settings'
 const REGION_TABLE = 'region_table'
 
 /**
- * Stores the session settings and the region table setting if the keyspace has none yet, and throws if the stored values
- * differ. All servers must agree on the region table, or it would silently miss some sessions.
+ * Stores the session settings and the region table setting if the keyspace has none yet, and throws if the stored
+ * values differ. All servers must agree on the region table, or it would silently miss some sessions.
  */
 export async function initSettings(values: ClusterValues, options: CassandraOptions): Promise<void> {
   const { sessionSettings: settings, regionTable = false } = options

@@ -60,8 +60,8 @@ export class ActiveList {
   }
 
   /**
-   * Returns the write that adds an active session to the list or removes an ended session. This method first updates the
-   * index.
+   * Returns the write that adds an active session to the list or removes an ended session.
+   * This method first updates the index.
    */
   async buildWrite(session: Session): Promise<PlainWrite> {
     const bucket = bucketFor(session)
@@ -152,8 +152,8 @@ export class ActiveList {
   }
 
   /**
-   * Removes an empty, closed hour from the index. The delete is backdated by `INDEX_GRACE_MS`, so that a concurrent insert from
-   * another server has a higher timestamp and wins.
+   * Removes an empty, closed hour from the index. The delete is backdated by `INDEX_GRACE_MS`, so that a concurrent
+   * insert from another server has a higher timestamp and wins.
    */
   #removeHour(region: string, hour: number, foundEmptyMs: number): void {
     if (!isClosed(hour, foundEmptyMs)) return

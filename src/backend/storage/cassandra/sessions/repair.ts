@@ -31,8 +31,8 @@ export function isStale(row: PublicRow, session: Session): boolean {
 }
 
 /**
- * Returns whether a `sessions` row differs from the session's state in `user_sessions`. Every change raises the version,
- * but the rows of a duplicate start request can have the same version with another region or start time.
+ * Returns whether a `sessions` row differs from the session's state in `user_sessions`. Every change raises the
+ * version, but the rows of a duplicate start request can have the same version with another region or start time.
  */
 export function conflicts(row: PublicRow, session: Session): boolean {
   return (

@@ -62,8 +62,8 @@ export class SessionResolver {
   }
 
   /**
-   * Returns the `sessions` row. Returns undefined if the session does not exist or does not belong to `owner`. A `known`
-   * session replaces the read, because both are only stale copies that lead to the row in `user_sessions`.
+   * Returns the `sessions` row. Returns undefined if the session does not exist or does not belong to `owner`.
+   * A `known` session replaces the read, because both are only stale copies that lead to the row in `user_sessions`.
    */
   async findRow(
     sessionId: string,

@@ -54,8 +54,8 @@ interface ResolveRequest {
  * partition, so the change takes effect at most once, even under contention.
  *
  * If a batch is rejected or its outcome is unknown, this class rereads the state at SERIAL consistency and reapplies
- * the session policy. Each row stores the ID of the operation that wrote it. That ID shows whether the earlier batch was
- * applied.
+ * the session policy. Each row stores the ID of the operation that wrote it.
+ * That ID shows whether the earlier batch was applied.
  */
 export class UserAuthority {
   readonly #tables: TablePort
@@ -77,7 +77,8 @@ export class UserAuthority {
     // Try a cheap plain read first. A plain read returns only committed changes, but may miss the latest change. The
     // loop continues with SERIAL reads whenever a stale result would be unsafe.
     for (let isSerialRead = false; ; isSerialRead = true) {
-      // With `requireLatest`, a write or a SERIAL read verifies the first row, so an earlier read is as good as a new one.
+      // With `requireLatest`, a write or a SERIAL read verifies the first row, so an earlier read is as
+      // good as a new one.
       const view: UserView =
         earlier && request.requireLatest && !isSerialRead
           ? { rows: [earlier.row] }

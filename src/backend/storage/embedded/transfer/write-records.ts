@@ -22,7 +22,9 @@ export async function writeRecords(
     })
 }
 
-/** An import that seemed to be interrupted can resume after its repetition has finished, and would overwrite live data. */
+/**
+ * An import that seemed to be interrupted can resume after its repetition has finished, and would overwrite live data.
+ */
 function rejectFinishedImport({ tables }: Environment): void {
   if (!tables.clusterValues.doesExist(UNFINISHED_IMPORT))
     throw new StoreUnavailableError('another process has completed this import; you can start the servers')

@@ -54,8 +54,8 @@ export function asyncPlan(asyncMatches: AsyncPlan): Partial<FleetPlan> {
 }
 
 /**
- * Plays asynchronous matches for a short time each day, under the seed's faults. Running servers tick too often to simulate
- * whole days, so the rest of each day is skipped while they restart.
+ * Plays asynchronous matches for a short time each day, under the seed's faults.
+ * Running servers tick too often to simulate whole days, so the rest of each day is skipped while they restart.
  */
 export class AsyncFleet {
   readonly #world: FleetWorld
@@ -117,7 +117,9 @@ export class AsyncFleet {
     return this.#world.matches.row('match_values', DOWNTIME_KEY)
   }
 
-  /** A cluster that is up for a day has stored its cursors. Without one, a sweep would miss what was due before a skip. */
+  /**
+   * A cluster that is up for a day has stored its cursors. Without one, a sweep would miss what was due before a skip.
+   */
   get #hasCursors(): boolean {
     const shards = [
       topicName(QUEUE, ASYNC_POLICY, 'deadlines'),

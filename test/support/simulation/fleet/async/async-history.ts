@@ -42,7 +42,9 @@ export interface WebhookBody {
   readonly data: { readonly match_id: string; readonly user_ids?: string[]; readonly summary?: number }
 }
 
-/** Compares lists, timers and webhooks with the committed rows. It keeps its own clock, and reads no ticket or reminder. */
+/**
+ * Compares lists, timers and webhooks with the committed rows. It keeps its own clock, and reads no ticket or reminder.
+ */
 export class AsyncHistory {
   readonly violations: Violation[] = []
   readonly situations = new Tally()

@@ -14,8 +14,8 @@ const MAX_COUNTED_MS = 300_000
 const UPTIME_RECORD_MS = 75_000
 
 /**
- * What the guarantees allow when the store's clock changes, and the cluster's time with it. A fault that spares the store's
- * machine allows nothing.
+ * What the guarantees allow when the store's clock changes, and the cluster's time with it.
+ * A fault that spares the store's machine allows nothing.
  */
 export class ClusterTime {
   readonly #storeFault: PlannedFault | undefined
@@ -51,12 +51,17 @@ export class ClusterTime {
     return this.#storeFault?.name === 'cluster suspended' && this.#startMs <= toMs && fromMs <= this.#endMs
   }
 
-  /** Returns the time from `fromMs` until the servers have adopted a new time, or zero if they adopt none in the interval. */
+  /**
+   * Returns the time from `fromMs` until the servers have adopted a new time, or zero if they adopt none
+   * in the interval.
+   */
   adoptionDelayMs(fromMs: number, toMs: number): number {
     return toMs < this.#startMs ? 0 : Math.max(0, this.#endMs + ADOPTION_MS - fromMs)
   }
 
-  /** Returns how much longer than `limitMs` a sweep may take. Its work must be done a minute after all clocks are right. */
+  /**
+   * Returns how much longer than `limitMs` a sweep may take. Its work must be done a minute after all clocks are right.
+   */
   sweepDelayMs(fromMs: number, toMs: number, limitMs: number): number {
     const remainingMs = Math.max(0, this.rightAgainAtMs - fromMs - limitMs)
     return Math.min(this.adoptionDelayMs(fromMs, toMs), remainingMs)

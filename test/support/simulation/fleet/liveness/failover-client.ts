@@ -49,7 +49,9 @@ export class FailoverClient<View> {
     this.random = this.runtime.random('behavior')
   }
 
-  /** Retries until a server accepts or rejects the request. A stalled HTTP attempt stays in flight beside the next one. */
+  /**
+   * Retries until a server accepts or rejects the request. A stalled HTTP attempt stays in flight beside the next one.
+   */
   async send({ onSocket, ...request }: ClientRequest<View>): Promise<IncomingResponse> {
     const final = Promise.withResolvers<IncomingResponse>()
     let usesSocket = true
@@ -148,7 +150,9 @@ export class FailoverClient<View> {
     return code
   }
 
-  /** A client with one server sends no pings, so this timeout must also stand in for their detection of a broken socket. */
+  /**
+   * A client with one server sends no pings, so this timeout must also stand in for their detection of a broken socket.
+   */
   async #waitForSilence(): Promise<undefined> {
     await this.runtime.sleep(this.#origins.length === 1 ? ATTEMPT_TIMEOUT_MS : MOVE_SILENCE_MS)
   }

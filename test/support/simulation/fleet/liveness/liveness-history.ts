@@ -7,7 +7,9 @@ import type { ClusterTime } from './cluster-time.ts'
 import { type GameState, type QueueName } from './liveness-rules.ts'
 import type { PlannedFault, PlannedServer } from './planned-server.ts'
 
-/** What the cluster owes the players and the studio. A cluster whose only faults are dead servers meets these limits. */
+/**
+ * What the cluster owes the players and the studio. A cluster whose only faults are dead servers meets these limits.
+ */
 export const DUTIES = {
   start: { limitMs: 5_000, rule: 'a session did not start in time' },
   'forwarded start': { limitMs: 5_000, rule: 'a main server without the store did not forward a start' },
@@ -74,7 +76,10 @@ interface Turn extends GameState {
   readonly earliestMs: number
 }
 
-/** Judges what the players and the studio experience, by the true time. It knows nothing about how servers handle faults. */
+/**
+ * Judges what the players and the studio experience, by the true time.
+ * It knows nothing about how servers handle faults.
+ */
 export class LivenessHistory {
   readonly violations: Violation[] = []
   readonly fulfilled = new Tally()

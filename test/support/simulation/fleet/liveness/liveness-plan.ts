@@ -40,7 +40,10 @@ const CLUSTER_JUMPS_MS = [3_000, 7_000, 20_000, 60_000, 600_000, 7_200_000, 18_0
 /** The most by which the machines differ in when their clocks jump. */
 const STAGGERS_MS = [100, 3_000, 15_000, 30_000]
 const SINGLE_SERVER_SHARE = 0.25
-/** With the short TTL, a session can expire within a run. With the usual one, polls are too rare to cover a lost message. */
+/**
+ * With the short TTL, a session can expire within a run.
+ * With the usual one, polls are too rare to cover a lost message.
+ */
 const SHORT_TTL_MS = 45_000
 const USUAL_TTL_MS = 300_000
 

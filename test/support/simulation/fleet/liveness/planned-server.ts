@@ -1,6 +1,8 @@
 import type { DataCenter } from '../database/sites.ts'
 
-/** A server with one of these faults can serve no player. One that is `cut off` has lost both the store and the mesh. */
+/**
+ * A server with one of these faults can serve no player. One that is `cut off` has lost both the store and the mesh.
+ */
 export const STORE_LOSSES = ['no store', 'no writes', 'no conditional writes', 'cut off'] as const
 export const MESH_FAULTS = ['no mesh', 'no inbound mesh', 'no outbound mesh', 'flapping mesh'] as const
 /** A server keeps serving through these faults. */
@@ -13,7 +15,9 @@ export const CLOCK_FAULTS = [
 ] as const
 /** These faults stop a server once. It must then become healthy again. */
 export const INTERRUPTIONS = ['clock corrected by a restart', 'suspended'] as const
-/** These faults change the cluster's time, because they include the store's machine. A run with one has no other fault. */
+/**
+ * These faults change the cluster's time, because they include the store's machine. A run with one has no other fault.
+ */
 export const CLUSTER_FAULTS = [
   'all clocks jump',
   'cluster clock corrected after boot',

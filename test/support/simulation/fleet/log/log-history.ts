@@ -25,8 +25,8 @@ interface CommittedEntry {
 }
 
 /**
- * Compares what players receive with the committed log of the run's only match. It rebuilds that log from the events in the
- * committed state, and so depends on neither the row's tail nor the chunks.
+ * Compares what players receive with the committed log of the run's only match.
+ * It rebuilds that log from the events in the committed state, and so depends on neither the row's tail nor the chunks.
  */
 export class LogHistory {
   readonly violations: Violation[] = []

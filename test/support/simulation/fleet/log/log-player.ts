@@ -13,7 +13,9 @@ interface LogMatch {
   readonly log?: RangeView
 }
 
-/** Moves a few times per second, and reconnects often. Like the SDK, it keeps a cursor in the log, and fetches any gap. */
+/**
+ * Moves a few times per second, and reconnects often. Like the SDK, it keeps a cursor in the log, and fetches any gap.
+ */
 export class LogPlayer {
   /** The entries that a game would have received. */
   readonly entries: EntryView[] = []

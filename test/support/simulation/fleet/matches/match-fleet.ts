@@ -17,7 +17,9 @@ const CONVERGE_MS = 15_000
  * poll detects that the match's failover was abandoned.
  */
 const FINISH_MS = 75_000
-/** Allows time for the sweep's lag and for one retry of a webhook. Retries also slow down the longer the faults last. */
+/**
+ * Allows time for the sweep's lag and for one retry of a webhook. Retries also slow down the longer the faults last.
+ */
 const DELIVERY_MS = 60_000
 /** Longer than a match's maximum duration plus the largest clock jump, so that every reminder becomes due. */
 const LAST_SHUTDOWN_MS = 4 * 3_600_000
@@ -37,7 +39,9 @@ const LATE_GROUPS = [
   ['squad', 1],
   ['squad', 1],
 ] as const
-/** The groups of a run with open seats. The players of the queue `room` are friends, and they outnumber a lobby's seats. */
+/**
+ * The groups of a run with open seats. The players of the queue `room` are friends, and they outnumber a lobby's seats.
+ */
 const OPEN_SEAT_GROUPS = [
   ...Array.from({ length: 6 }, () => ['room', 1] as const),
   ...[2, 2, 1, 1, 1, 1, 1].map((size) => ['table', size] as const),
@@ -122,7 +126,9 @@ export class MatchFleet {
       if (ticket?.status !== 'matched') history.fail('a player was not matched after the faults ended', name)
   }
 
-  /** Some webhooks are due only hours from now, such as those of matches that nobody ends. A shutdown skips that time. */
+  /**
+   * Some webhooks are due only hours from now, such as those of matches that nobody ends. A shutdown skips that time.
+   */
   async #checkDeliveries(timeoutMs: number): Promise<void> {
     const { history } = this.#run
     const { receiver, queues } = this.#studio

@@ -282,7 +282,10 @@ export class MatchHistory {
     if (!this.#rosters.canHaveCooldown(userId)) this.fail('a player got a cooldown for no reason', userId)
   }
 
-  /** A player who was not removed may have rejoined by now, so `ticketVersion` identifies the claim that must have ended. */
+  /**
+   * A player who was not removed may have rejoined by now, so `ticketVersion` identifies the claim that
+   * must have ended.
+   */
   leaveAcknowledged(matchId: string, userId: string, ticketVersion?: number): void {
     const match = this.matches.get(matchId)
     const member = match?.members.findLast(

@@ -54,7 +54,9 @@ export class MatchSocket<View> {
     this.#socket.send(JSON.stringify(message))
   }
 
-  /** Resolves with the equivalent HTTP response, or with undefined if the socket closes. The caller sets the timeout. */
+  /**
+   * Resolves with the equivalent HTTP response, or with undefined if the socket closes. The caller sets the timeout.
+   */
   async move(matchId: string, fields: MoveFields): Promise<IncomingResponse | undefined> {
     if (!this.#isOpen) return undefined
     this.send({ type: 'move', match_id: matchId, ...fields })

@@ -8,7 +8,9 @@ const SAVES_PER_MATCH = 3
 const HEARTBEAT_INTERVAL_MS = SERVER_TIMEOUT_MS / 3
 const LONGEST_START_MS = 2_500
 
-/** The probability of each action, while faults are being injected. All but the first two are drawn before each save. */
+/**
+ * The probability of each action, while faults are being injected. All but the first two are drawn before each save.
+ */
 const ACTION_PROBABILITIES = {
   readyAtOnce: 0.4,
   readyTwice: 0.3,

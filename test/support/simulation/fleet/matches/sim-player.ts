@@ -233,7 +233,8 @@ export class SimPlayer {
     otherCodes: readonly string[] = [],
   ): Promise<MatchResponse> {
     const { world } = this.#run
-    // Ticket numbers restart at 1 after the row is erased or expires, so the server can reject the next number as invalid.
+    // Ticket numbers restart at 1 after the row is erased or expires, so the server can reject the next
+    // number as invalid.
     const canLoseRow = world.plan.erasureIntervalMs > 0 || world.plan.matches?.shutdown !== undefined
     const expected = ['ticket_open', 'ticket_number_used', 'already_matched', 'cooldown', ...otherCodes]
     if (canLoseRow) expected.push('invalid_request')

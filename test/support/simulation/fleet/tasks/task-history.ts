@@ -18,7 +18,10 @@ interface ExpectedTask {
   attempt: number
 }
 
-/** Derives each match's pending task from its committed events, so that a row which loses or keeps a task cannot hide that. */
+/**
+ * Derives each match's pending task from its committed events, so that a row which loses or keeps a task
+ * cannot hide that.
+ */
 export class TaskHistory {
   readonly violations: Violation[] = []
   readonly situations = new Tally()

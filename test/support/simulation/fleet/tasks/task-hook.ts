@@ -25,7 +25,9 @@ export const HOOK_FAULTS: Readonly<Record<string, (answer: Answer, runtime: Runt
 export const HOOK_ERRORS =
   /a simulated failure|a task failed.*("outcome":"(timeout|rejected)"|the answer is (not a JSON|\d+ bytes))/
 
-/** The hook ignores its signal, as a careless one would, so answers also arrive for tasks that are no longer pending. */
+/**
+ * The hook ignores its signal, as a careless one would, so answers also arrive for tasks that are no longer pending.
+ */
 export function createHook(world: FleetWorld, runtime: Runtime, isFaulty: () => boolean): OnTask {
   const random = runtime.random('hook')
 

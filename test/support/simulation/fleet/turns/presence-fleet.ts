@@ -42,7 +42,10 @@ export function presencePlan(serverFailure: ServerFailure): Partial<FleetPlan> {
   return { ...turnsPlan(), serverFailure }
 }
 
-/** Checks that a failover costs no turn and causes no event. Then players come and go during faults, and presence must converge. */
+/**
+ * Checks that a failover costs no turn and causes no event.
+ * Then players come and go during faults, and presence must converge.
+ */
 export class PresenceFleet {
   readonly #world: FleetWorld
   readonly #failure: ServerFailure

@@ -30,7 +30,9 @@ export function turnsResult(states: readonly TurnState[], violations: Violation[
   return matchResult(turns, violations)
 }
 
-/** Checks that an outage of the whole store or cluster costs no turn, and that the match clock runs at all other times. */
+/**
+ * Checks that an outage of the whole store or cluster costs no turn, and that the match clock runs at all other times.
+ */
 export class TurnFleet {
   readonly #world: FleetWorld
   readonly #outages: readonly TotalOutage[]

@@ -14,7 +14,9 @@ import { Client, leaderboardOf, OPERATOR } from '#support/backend/feeds-fixture.
 const LATENCY_MS = 20
 const TIMEOUT_MS = 1_000
 
-/** Servers that share a store and route scores in virtual time. They never poll, so a poll cannot hide a missed score. */
+/**
+ * Servers that share a store and route scores in virtual time. They never poll, so a poll cannot hide a missed score.
+ */
 export function scoreCluster() {
   const { runtime, advance } = manualRuntime()
   const store = memoryPlayers()

@@ -10,7 +10,10 @@ const NEAREST = { eu: 'us', us: 'eu', asia: 'us' } as const
 /** Cassandra's default backoff after contention. */
 const BACKOFF_MS = [30, 100] as const
 
-/** Models how Paxos rounds from three sites preempt each other on one match. It has no delays until `network` is given some. */
+/**
+ * Models how Paxos rounds from three sites preempt each other on one match.
+ * It has no delays until `network` is given some.
+ */
 export class PaxosSites {
   readonly network = new Network()
   readonly #runtime: Runtime

@@ -17,7 +17,10 @@ import { PaxosSites } from './paxos-sites.ts'
 /** The time that a change event waits for its batch. */
 const BROADCAST_DELAY_MS = 50
 
-/** Starts the benchmark's quiz on virtual time, with one connected player for each seat. A player's ID is the seat's index. */
+/**
+ * Starts the benchmark's quiz on virtual time, with one connected player for each seat.
+ * A player's ID is the seat's index.
+ */
 export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
   const { runtime, advance } = manualRuntime(seed)
   const paxos = new PaxosSites(runtime)

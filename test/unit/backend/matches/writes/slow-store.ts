@@ -3,7 +3,9 @@ import type { createCluster } from '#support/backend/match-cluster.ts'
 
 type Intercept = (send: () => Promise<boolean>) => Promise<boolean>
 
-/** Delays and counts the cluster's statements. As in a real store, a statement runs even if its caller stops waiting. */
+/**
+ * Delays and counts the cluster's statements. As in a real store, a statement runs even if its caller stops waiting.
+ */
 export function slowStore({ faults, memory, runtime }: ReturnType<typeof createCluster>, latencyMs: number) {
   const store = { writes: 0, mostInFlight: 0, nextWrite: undefined as Intercept | undefined }
   let inFlight = 0
