@@ -45,10 +45,10 @@ describe('a store call', () => {
   })
 
   it.each([
-    [new StoreUnavailableError('gone'), 'unavailable'],
-    [new OutcomeUnknownError('lost'), 'unknown'],
-    [new SessionIdTakenError('taken'), 'rejected'],
-  ])('rethrows %s unchanged and records it as %s', async (error, outcome) => {
+    ['unavailable', new StoreUnavailableError('gone')],
+    ['unknown', new OutcomeUnknownError('lost')],
+    ['rejected', new SessionIdTakenError('taken')],
+  ])('records an error as %s, and rethrows it unchanged', async (outcome, error) => {
     const { store, reported, deadline } = limited({ find: () => Promise.reject(error) })
     await expect(store.find('any', 0, deadline())).rejects.toBe(error)
     expect(reported).toEqual([['find', outcome]])
