@@ -126,7 +126,7 @@ export class Server {
     this.#socketFailedAtMs = performance.now()
   }
 
-  /** A socket closed with code 1012. */
+  /** A socket closed with code 1012, which an unhealthy server sends too. `Connection` marks the failure. */
   markRestarting(): void {
     this.#isRestarting = true
   }

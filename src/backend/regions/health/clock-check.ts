@@ -136,7 +136,9 @@ export interface ClockCheckDeps {
  * 1. This server's time is wrong. The virtual machine of `eu` was suspended for a minute, so `eu` is a minute behind.
  *    The new lease of `us` shows that `us` has the store's time, so `eu` takes that time at once.
  * 2. The store's clock is wrong. Someone sets the only Cassandra node an hour ahead. No peer has that time, and the
- *    system clocks disagree with it, so every server keeps the old time for as long as that lasts.
+ *    system clocks disagree with it, so every server keeps the old time. One healthy server that disagrees is enough,
+ *    but it must hold a lease. If only servers on Cassandra's own machine are left, they cannot tell this case from the
+ *    next one, so they switch. A server that returns later takes their time, as in case 1.
  * 3. The cluster's time was wrong. All machines booted an hour behind, and NTP now corrects them one by one. Nothing
  *    changes while the system clock of any healthy server disagrees with the store's. Once they all agree, each server
  *    waits for 10 s, pauses its match clocks, and switches after another 10 s, or as soon as a peer has switched. The

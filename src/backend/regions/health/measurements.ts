@@ -42,7 +42,7 @@ export type StoreProbes = Pick<OutageMonitor, 'isInOutage' | 'isFlapping'>
  * - At a tick, the store's probes show an outage or keep failing (`store`). Probes are conditional writes, so they
  *   also catch a store that still accepts lease renewals, but cannot start a session.
  *
- * A busy server drops these failures (see `isTooBusyToCheck`), but they still keep it from being reliable.
+ * A busy server drops these failures (see `canLoadExplainFailures`), but they still keep it from being reliable.
  */
 export class Measurements {
   hasLastCallFailed = true
@@ -78,7 +78,7 @@ export class Measurements {
    * True if this server's own load can explain a failure, which it can for 6 s after a busy tick. But load only delays
    * probes, and cannot make all of them fail for long. Once an outage has lasted for six ticks, failures count again.
    */
-  get isTooBusyToCheck(): boolean {
+  get canLoadExplainFailures(): boolean {
     const wasRecentlyBusy = this.#ticksSinceBusy * TICK_MS < RECENT_MS
     const isOutageLasting = this.#ticksInOutage * TICK_MS >= RECENT_MS
     return wasRecentlyBusy && !isOutageLasting
@@ -144,7 +144,7 @@ export class Measurements {
   }
 
   #recordFailure(problem: HealthProblem): void {
-    if (!this.isTooBusyToCheck) this.#failures.push(problem)
+    if (!this.canLoadExplainFailures) this.#failures.push(problem)
     this.#slowOrFailedAtMs = this.#runtime.monotonicNowMs()
   }
 

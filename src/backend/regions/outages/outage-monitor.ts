@@ -28,7 +28,10 @@ const FLAPPING_WINDOW_MS = 30_000
 
 export interface OutageMonitorDeps {
   readonly store: { check(deadline: Deadline): Promise<void> }
-  /** Returns the total time for which this server's own work has blocked its event loop. */
+  /**
+   * Returns the total time for which this server's own work has blocked its event loop. Only long turns count, because
+   * a loop that is busy with many short ones still reads a probe's response promptly.
+   */
   readonly blockedMs: () => number
   readonly saturation: { readonly isLoopSaturated: boolean }
   readonly runtime: Runtime

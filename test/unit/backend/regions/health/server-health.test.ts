@@ -13,6 +13,7 @@ import { SimProcess, simRuntime } from '#support/simulation/world/sim-process.ts
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
+const LEASE_TTL_MS = 20_000
 const DESCRIPTOR = { ...regionServer('eu'), role: 'regional', queueDigests: {} } as const
 
 const fail = () => Promise.reject(new Error('the store is down'))
@@ -75,7 +76,9 @@ function createCluster(nodeErrorsMs = [0]) {
         renewedAt: runtime.wallNowMs(),
       }
       await health.observe(() => faults.call())
-      leases.set(name, { name, descriptor: DESCRIPTOR, meshAddress: name, ...fields })
+      const lease = { name, descriptor: DESCRIPTOR, meshAddress: name, ...fields }
+      leases.set(name, lease)
+      scheduler.after(LEASE_TTL_MS, () => leases.get(name) === lease && leases.delete(name))
       lastRenewal = { renewedAt: fields.renewedAt, outages: [] }
       await health.observe(() => faults.call())
       const others = [...leases.values()].filter((lease) => lease.name !== name)
@@ -90,7 +93,6 @@ function createCluster(nodeErrorsMs = [0]) {
     )
 
     servers.push({ health, simProcess })
-    simProcess.onDeath(() => scheduler.after(20_000, () => leases.delete(name)))
     return { health, faults, clock, runtime, simProcess, errorMs: () => runtime.wallNowMs() - clock.trueMs() }
   }
 
@@ -292,12 +294,26 @@ describe.each([MINUTE_MS, -MINUTE_MS, HOUR_MS, -HOUR_MS])('a clock that is %d ms
     a.clock.jump(errorMs)
     await run(5 * MINUTE_MS)
     b.faults.call = fail
-    await run(MINUTE_MS)
+    await run(LEASE_TTL_MS / 2)
     b.faults.call = async () => {}
     await run(MINUTE_MS)
     const restarted = add(errorMs)
     expect(await run(5 * MINUTE_MS)).toEqual([])
     expect([a, b, restarted].map((server) => server.errorMs())).toEqual([0, 0, 0])
+  })
+
+  it("[HEALTH-5] on such a machine becomes the cluster's time after a pause, once no other server has a lease", async () => {
+    const { a, b, run, nodeErrorsMs } = await startPair()
+    nodeErrorsMs[0] = errorMs
+    a.clock.jump(errorMs)
+    b.faults.call = fail
+    await run(MINUTE_MS)
+    expect(a.health.clock.pause).toBeDefined()
+
+    b.faults.call = async () => {}
+    await run(MINUTE_MS)
+    expect(await run(MINUTE_MS)).toEqual([])
+    expect([a.errorMs(), b.errorMs()]).toEqual([errorMs, errorMs])
   })
 
   it.each(['server', 'store'])(
