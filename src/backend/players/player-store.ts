@@ -34,7 +34,7 @@ export interface PlayerStore {
   best(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]>
   /**
    * Returns a page of all scores, in no particular order. Deleting scores between pages never makes the list skip
-   * another player, but a player can appear twice. Throws `InvalidCursorError` if the cursor is malformed.
+   * another player, but a player can appear twice. Throws `InvalidCursorError` if it cannot parse the cursor.
    */
   listScores(cursor: string | undefined, deadline: Deadline): Promise<ScorePage>
   /** Returns the protected metadata as canonical JSON. A player can have protected metadata without a score. */

@@ -1,5 +1,8 @@
 // Runs the script for a new season in docs/build/scores.md.
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { request } from 'node:http'
+import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
 import { mapConcurrently } from '#src/backend/storage/cassandra/connection/call.ts'
@@ -10,10 +13,11 @@ import { readProjectFile } from '#support/project-files.ts'
 const DELETES_BEFORE_CRASH = 50
 
 const CRASH = `
-  const realFetch = fetch
+  import { subscribe } from 'node:diagnostics_channel'
   let deletes = 0
-  globalThis.fetch = (url, options) =>
-    options.method === 'DELETE' && ++deletes > ${DELETES_BEFORE_CRASH} ? process.exit(7) : realFetch(url, options)
+  subscribe('http.client.request.created', ({ request }) => {
+    if (request.method === 'DELETE' && ++deletes > ${DELETES_BEFORE_CRASH}) process.exit(7)
+  })
 `
 
 async function checkSeasonReset(url: string, token: string, players: number): Promise<void> {
@@ -24,10 +28,11 @@ async function checkSeasonReset(url: string, token: string, players: number): Pr
       env: { ...process.env, SERVER_URL: url, OPERATOR_TOKEN: token },
     })
 
-  async function send(path: string, init: RequestInit = {}) {
+  async function send(path: string, method = 'GET', body?: object) {
     const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' }
-    const response = await fetch(url + path, { ...init, headers })
-    return { status: response.status, body: JSON.parse(await response.text()) }
+    const sent = request(url, { method, path, headers }).end(body && JSON.stringify(body))
+    const [response] = await once(sent, 'response')
+    return { status: response.statusCode, body: JSON.parse(await text(response)) }
   }
 
   async function listScores() {
@@ -43,8 +48,9 @@ async function checkSeasonReset(url: string, token: string, players: number): Pr
 
   // The scores are negative, zero and positive, and the IDs need escaping in a URL.
   const saved = new Map(Array.from({ length: players }, (_, index) => [`zoë/${index}?`, index - players / 2]))
+  saved.set('.', 1).set('..', 2)
   await mapConcurrently([...saved], 20, ([id, score]) =>
-    send(`/game/players/${encodeURIComponent(id)}`, { method: 'PUT', body: JSON.stringify({ score }) }),
+    send(`/game/players/${encodeURIComponent(id)}`, 'PUT', { score }),
   )
   expect(await listScores()).toEqual(saved)
   expect(await send(`/api/scores?cursor=${'eHh4'.repeat(1_000)}`)).toMatchObject({

@@ -61,7 +61,8 @@ function parseCursor(cursor: ScanCursor): ScanState {
 }
 
 function isTokenRange(value: unknown): value is TokenRange {
-  return Array.isArray(value) && value.length === 2 && value.every((token) => /^-?\d+$/.test(token))
+  const isToken = (token: unknown) => typeof token === 'string' && /^-?\d+$/.test(token)
+  return Array.isArray(value) && value.length === 2 && value.every(isToken)
 }
 
 function nextCursor(state: ScanState): { readonly next?: ScanCursor } {
