@@ -62,8 +62,8 @@ export function readNodeClocks(store: StoreClocks, runtime: Runtime, limit: numb
 }
 
 /**
- * The store's clock is the median of three Cassandra nodes, or the system clock for the embedded store. Returns
- * undefined unless most of the queried nodes respond.
+ * The store's clock is the median of three Cassandra nodes, or the first node's clock if there are fewer readings.
+ * For the embedded store, it is the system clock. Returns undefined unless most of the queried nodes respond.
  */
 export async function readStoreClock(
   store: StoreClocks,

@@ -37,8 +37,8 @@ export type StoreProbes = Pick<OutageMonitor, 'isInOutage' | 'isFlapping'>
  *
  * - A registry call, which is a lease renewal or a read of the leases, fails (`store`).
  * - The event loop is idle for over a second during a registry call (`slow`).
- * - A tick comes over a second late although the event loop was idle, so the process was frozen (`slow`). The
- *   length of the freeze does not matter, so only a server that keeps freezing becomes unhealthy.
+ * - A tick comes over a second late although the event loop was idle, so the process was frozen (`slow`). A freeze
+ *   counts once, however long it lasts, so only a server that keeps freezing becomes unhealthy.
  * - At a tick, the store's probes show an outage or keep failing (`store`). Probes are conditional writes, so they
  *   also catch a store that still accepts lease renewals, but cannot start a session.
  *

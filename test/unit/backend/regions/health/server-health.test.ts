@@ -76,9 +76,9 @@ function createCluster(nodeErrorsMs = [0]) {
         renewedAt: runtime.wallNowMs(),
       }
       await health.observe(() => faults.call())
-      const lease = { name, descriptor: DESCRIPTOR, meshAddress: name, ...fields }
-      leases.set(name, lease)
-      scheduler.after(LEASE_TTL_MS, () => leases.get(name) === lease && leases.delete(name))
+      const renewed = { name, descriptor: DESCRIPTOR, meshAddress: name, ...fields }
+      leases.set(name, renewed)
+      scheduler.after(LEASE_TTL_MS, () => leases.get(name) === renewed && leases.delete(name))
       lastRenewal = { renewedAt: fields.renewedAt, outages: [] }
       await health.observe(() => faults.call())
       const others = [...leases.values()].filter((lease) => lease.name !== name)
