@@ -104,13 +104,14 @@ export const FLOODS: readonly Flood[] = [
     guestCount: GUESTS_WITH_FULL_LISTS,
     intervalMs: 220,
     outcome: 'too_many_matches',
-    // The server reads all of the player's matches before it finds that there are too many.
-    send: (region, guest) =>
-      region.send(guest, `PUT /game/players/${guest.userId}/ticket`, {
-        queue: 'solo',
-        lobby: 'new',
-        number: MAX_OPEN_SEATS + 1,
-      }),
+    // The server reads all of the player's matches, finds that there are too many, and confirms that with a serial
+    // read. The matches overdraw the shared address, so that last read is rejected as `rate_limited`. One guest has
+    // their own address, and gets far enough to show that the requests are the expensive kind.
+    send(region, guest) {
+      const sender = guest === region.guests[0] ? { ...guest, address: '192.0.2.100' } : guest
+      const ticket = { queue: 'solo', lobby: 'new', number: MAX_OPEN_SEATS + 1 }
+      return region.send(sender, `PUT /game/players/${guest.userId}/ticket`, ticket)
+    },
   },
   {
     name: 'list their sessions',
