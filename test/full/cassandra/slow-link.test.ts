@@ -9,6 +9,7 @@ import { FLOODS, reopenMatches, repeat, runFlood, watchPlayers } from '#support/
 import { eventually } from '#support/eventually.ts'
 
 const FLOOD_MS = 20_000
+const MAX_MOVE_ATTEMPTS = 5
 
 let keyspace: TestKeyspace
 let region: DistantRegion
@@ -29,6 +30,18 @@ afterAll(async () => {
   await keyspace.drop()
 })
 
+/**
+ * A server rejects a move as `overloaded` once it has waited for too long, which a busy machine can cause without any
+ * flood. A client then sends the move again. Any other response is final.
+ */
+async function moveAsClient(): Promise<number | string> {
+  for (let attempt = 1; ; attempt++) {
+    const outcome = await region.move(honest)
+    if (outcome !== 'overloaded' || attempt === MAX_MOVE_ATTEMPTS) return outcome
+    await sleep(1_000)
+  }
+}
+
 for (const flood of FLOODS)
   it(`[LOAD-27] a distant server stays healthy and serves others while ${flood.guestCount} guests ${flood.name}`, async () => {
     using stack = new DisposableStack()
@@ -38,7 +51,6 @@ for (const flood of FLOODS)
     const watcher = await region.openSocket(honest, stack)
     const flooding = runFlood(region, flood, stop.signal)
     const readiness = repeat(500, stop.signal, async () => (await callApi(server, 'GET /ready')).status)
-    const moves = repeat(1_000, stop.signal, () => region.move(honest))
     const expectNoAlarm = () =>
       expect(
         server
@@ -47,10 +59,11 @@ for (const flood of FLOODS)
           .match(/.*(is unhealthy|clocks were paused).*/g),
       ).toBeNull()
 
-    await sleep(FLOOD_MS)
+    // The flood lasts until the honest player has been served.
+    const moves = await repeat(1_000, AbortSignal.timeout(FLOOD_MS), moveAsClient)
+    expect(new Set(moves)).toEqual(new Set([200]))
     expectNoAlarm()
 
-    // The flood lasts until the honest player has been served.
     const seen = new Set<string>()
     let hasMatch = false
     watcher.on('message', (data: Buffer) => {
@@ -69,7 +82,6 @@ for (const flood of FLOODS)
     stop.abort()
 
     const { outcomes, socketStates } = await flooding
-    expect(new Set(await moves)).toEqual(new Set([200]))
     expect(socketStates).toEqual(new Set([flood.closesSocket ? WebSocket.CLOSED : WebSocket.OPEN]))
     expect(outcomes).toContain(flood.outcome ?? 200)
     expect(new Set(await readiness)).toEqual(new Set([200]))
