@@ -100,17 +100,21 @@ describe('while Cassandra is unavailable', () => {
     mayRepeat: false,
   })
   const start = () => inTime(LONG_MS, (deadline) => store.start(command(), deadline))
-  const startsAgain = async () => {
+  const retryUntilRecovered = async <T>(call: () => Promise<T>) => {
     const endMs = runtime.monotonicNowMs() + LONG_MS
     for (;;) {
       try {
-        return await start()
+        return await call()
       } catch (error) {
         if (runtime.monotonicNowMs() > endMs) throw error
         await runtime.sleep(100)
       }
     }
   }
+  const check = () => inTime(LONG_MS, (deadline) => store.check(deadline))
+  const startsAgain = () => retryUntilRecovered(start)
+  // Checks have their own connections, which can come back later than those that a start uses.
+  const passesCheckAgain = () => retryUntilRecovered(check)
 
   it('[CAS-8] every call fails by its deadline, and the store recovers without a restart', async () => {
     await start()
@@ -125,7 +129,7 @@ describe('while Cassandra is unavailable', () => {
       await proxy.open()
       expect(await startsAgain()).toMatchObject({ outcome: 'created' })
     }
-    await inTime(LONG_MS, (deadline) => store.check(deadline))
+    await passesCheckAgain()
   })
 
   it('[CON-52] the store counts the nodes that are up', async () => {
