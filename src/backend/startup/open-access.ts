@@ -67,7 +67,7 @@ export async function openAccess(
     }
   }
   // Authentication is on or off for the whole cluster, so one warning is enough.
-  const level = config.role === 'main' ? 'warn' : 'info'
+  const level = config.role === 'main' ? 'warn' : 'debug'
   log[level]('authentication is off: anyone who can reach this server can start and end sessions', {
     remedy: 'set PLAYER_KEY before you expose this server; see docs/operate/keys-and-tokens.md',
   })

@@ -85,8 +85,8 @@ describe('a server with a login service', () => {
 })
 
 /** Opens the access control of a server that has no PLAYER_KEY, in virtual time. */
-async function openWithoutKey() {
-  const loaded = tryLoadConfig({})
+async function openWithoutKey(variables: Record<string, string> = {}) {
+  const loaded = tryLoadConfig(variables)
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   const { runtime, advance } = manualRuntime()
   const values = new MemoryValues()
@@ -108,6 +108,15 @@ describe('a server without PLAYER_KEY', () => {
         remedy: expect.stringContaining('set PLAYER_KEY'),
       },
     ])
+  })
+
+  it('[ACC-8] leaves that warning to the main server if it is a regional server', async () => {
+    const { lines } = await openWithoutKey({
+      IS_MAIN: 'false',
+      REGION: 'eu',
+      MAIN_SERVER_URL: 'http://main:8080',
+    })
+    expect(lines.filter(({ level }) => level !== 'debug')).toEqual([])
   })
 
   it('[ACC-13] stops serving players once another server has protected the cluster', async () => {
