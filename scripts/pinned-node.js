@@ -34,17 +34,22 @@ export function runNpm(args, options) {
   execSync(`npm ${args} --no-audit --no-fund --loglevel=error`, { env, ...options })
 }
 
-/** Installs the platform's binary package directly, because npm's `node` package needs an install script. */
+/** Names the package with this platform's Node. The `node` package needs an install script, which npm 12 blocks. */
+export function nodePackage(version) {
+  const target = `${process.platform.replace('win32', 'win')}-${process.arch}`
+  const name = target === 'darwin-arm64' ? `node-bin-${target}` : `node-${target}`
+  return { name, spec: `${name}@${version}` }
+}
+
 export function downloadPinnedNode(project) {
   const { stdout } = spawnSync(pinnedNode(project), ['--version'], { encoding: 'utf8' })
   if (stdout?.trim() === `v${PINNED_VERSION}`) return
   process.stderr.write(`gamemesh: downloading Node ${PINNED_VERSION} into node_modules (once)\n`)
-  const target = `${process.platform.replace('win32', 'win')}-${process.arch}`
-  const name = target === 'darwin-arm64' ? `node-bin-${target}` : `node-${target}`
+  const { name, spec } = nodePackage(PINNED_VERSION)
   mkdirSync(dirname(pinnedNode(project)), { recursive: true })
   const cwd = mkdtempSync(join(project, 'node_modules', '.node-'))
   try {
-    runNpm(`install ${name}@${PINNED_VERSION} --prefix . --ignore-scripts`, {
+    runNpm(`install ${spec} --prefix . --ignore-scripts`, {
       cwd,
       stdio: ['ignore', 'ignore', 'inherit'],
     })

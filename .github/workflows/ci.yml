@@ -131,6 +131,31 @@ jobs:
           curl --fail --location --header 'Accept: text/html' http://127.0.0.1:8080 | grep '<script'
           curl --fail-with-body --retry 5 --json '{"user_id":"alice"}' http://127.0.0.1:8080/game/start
 
+  # Follows the README's "Build your own game" with each version of npm.
+  new-game:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { npm: '10', node: '20' }
+          - { npm: '11', node: '24' }
+          - { npm: '12', node: '26' }
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm install --global npm@${{ matrix.npm }}
+      - run: |
+          ./bin/gamemesh.js new ../my-game
+          cd ../my-game && npm install
+          npm test
+          npm run build
+
   compose:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -2,10 +2,11 @@ import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect } from '@jest/globals'
 import { eventually } from './eventually.ts'
+import { useVersions } from './other-versions.ts'
 import { freePorts } from './ports.ts'
 import { readProjectFile, ROOT } from './project-files.ts'
 
@@ -46,15 +47,9 @@ export async function installPackages(): Promise<void> {
 
 export const removePackages = () => rmSync(folder, { recursive: true, force: true })
 
-/** Returns the folder that contains this Node version's executable. */
-export async function folderOfNode(major: string): Promise<string> {
-  const args = ['--yes', `--package=node@${major}`, '--', 'node', '--print', 'process.execPath']
-  return dirname((await run('npx', args, { cwd: folder })).stdout.trim())
-}
-
 /** Runs the examples from the installed packages' READMEs on this version of Node. */
 export async function runReadmeExamples(major: string): Promise<void> {
-  const env = { ...process.env, PATH: `${await folderOfNode(major)}${delimiter}${process.env['PATH']}` }
+  const env = { ...process.env, ...(await useVersions({ node: major })) }
   const port = await freePorts(SERVERS)
   const nodePort = await freePorts(2)
   const withLocalPorts = (text: string) =>

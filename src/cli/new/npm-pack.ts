@@ -1,4 +1,5 @@
 import { execSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { shellQuote } from '../terminal.ts'
 
@@ -6,14 +7,11 @@ import { shellQuote } from '../terminal.ts'
 export function npmPack(folder: string, destination: string): string {
   // This needs a shell, because npm is a batch file on Windows.
   const quoted = process.platform === 'win32' ? `"${destination}"` : shellQuote(destination)
-  const output = execSync(`npm pack --json --pack-destination ${quoted}`, {
-    cwd: folder,
-    encoding: 'utf8',
-    stdio: 'pipe',
-  })
+  execSync(`npm pack --pack-destination ${quoted} --loglevel=error`, { cwd: folder, stdio: 'pipe' })
 
-  const [{ filename }] = JSON.parse(output)
-  return join(destination, filename)
+  // The format of npm's output depends on its version, but the name of the tarball does not.
+  const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  return join(destination, tarballName(name, version))
 }
 
 /** Returns the name of the file that `npm pack` writes. */

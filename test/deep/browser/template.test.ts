@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
@@ -17,6 +17,7 @@ import {
   status,
 } from '#support/browser/generated-game.ts'
 import { takeScreenshots } from '#support/browser/screenshots.ts'
+import { useVersions } from '#support/other-versions.ts'
 import { freePorts } from '#support/ports.ts'
 
 const PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true }
@@ -34,13 +35,15 @@ const LOCAL_ONLY_TEXTS = ['You cannot play that column.', 'gamemesh-save:']
 let folder: string
 let game: string
 let browser: Browser
+let npm12: { PATH: string }
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'gamemesh-template-'))
   game = join(folder, 'My Game')
   browser = await openBrowser()
 
-  await createGame(game)
+  npm12 = await useVersions({ npm: '12' })
+  await createGame(game, npm12)
 
   // The servers get a copy of the rules whose turns do not time out, however slow the machine is.
   const read = (name: string) => readFileSync(join(game, name), 'utf8')
@@ -62,9 +65,13 @@ async function newPage(options: BrowserContextOptions = {}) {
   return context.newPage()
 }
 
-it('[GAME-620] the rules pass their tests and a playtest', async () => {
-  expect(await shell('npm test', game)).toMatch(/pass [1-9]/)
-  await shell('npx gamemesh playtest rules.ts --games 5', game)
+it('[GAME-620, GAME-2180] a project that npm 12 has created passes its tests and a playtest', async () => {
+  expect(await shell('npm test', game, npm12)).toMatch(/pass [1-9]/)
+  await shell('npx gamemesh playtest rules.ts --games 5', game, npm12)
+})
+
+it("[GAME-2181] a project on a recent Node shows all of npm's warnings", () => {
+  expect(existsSync(join(game, '.npmrc'))).toBe(false)
 })
 
 it('[GAME-620] npm run dev lets both seats play', async () => {

@@ -11,7 +11,6 @@ import { build } from 'vite'
 import { filesWithPlantedBugs } from '#support/simulation/planted/find-in-files.ts'
 import { eventually } from '#support/eventually.ts'
 import {
-  folderOfNode,
   installed,
   installPackages,
   type Name,
@@ -20,6 +19,7 @@ import {
   removePackages,
   runReadmeExamples,
 } from '#support/installed-packages.ts'
+import { useVersions } from '#support/other-versions.ts'
 import { freePorts } from '#support/ports.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
 
@@ -114,8 +114,8 @@ it("[PACK-1] the client's types compile without the Node types", async () => {
 })
 
 it('[LOCAL-1885] a local game runs on Node 22, and lets the process exit once it has stopped', async () => {
-  const node = join(await folderOfNode('22'), 'node')
-  const { stdout } = await run(node, ['local.ts'], { cwd: project('@gamemesh/client') })
+  const env = await useVersions({ node: '22' })
+  const { stdout } = await run('node', ['local.ts'], { cwd: project('@gamemesh/client'), env })
   expect(stdout).toBe('[1,true]\n')
 })
 

@@ -17,10 +17,21 @@ import {
 } from '#support/browser/generated-game.ts'
 import { eventually } from '#support/eventually.ts'
 import { applyDiff } from '#support/guide-project.ts'
+import { useVersions, type Versions } from '#support/other-versions.ts'
 import { freePorts } from '#support/ports.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
 
-it('[DOC-20] the commands and code in docs/start/tutorial.md create a game, change a rule, add a lobby and survive a restart', async () => {
+it.each([
+  { npm: '10', node: '20' },
+  { npm: '11', node: '24' },
+  { npm: '12', node: '26' },
+])(
+  '[DOC-20, GAME-2180, GAME-2181] the commands and code in docs/start/tutorial.md create a game, change a rule, add a lobby and survive a restart, with npm $npm on Node $node',
+  followTutorial,
+)
+
+async function followTutorial(versions: Versions): Promise<void> {
+  const env = await useVersions(versions)
   await using cleanup = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'gamemesh-tutorial-'))
   cleanup.defer(() => rmSync(folder, { recursive: true, force: true }))
@@ -48,20 +59,22 @@ it('[DOC-20] the commands and code in docs/start/tutorial.md create a game, chan
   // Create the game
   // A released tutorial names the package on npm, but this commit is the subject.
   const create = nextBlock('Terminal 1').replace('npx gamemesh', 'cd .. && gamemesh/bin/gamemesh.js')
-  await shell(create, clone)
+  expect(await shell(`exec 2>&1\n${create}`, clone, env)).not.toContain('EBADENGINE')
   requireTwoPlayers(game)
-  const dev = cleanup.use(await startServing(`${nextBlock('Terminal 1')} -- --port ${devPort}`, game, devUrl))
+  const dev = cleanup.use(
+    await startServing(`${nextBlock('Terminal 1')} -- --port ${devPort}`, game, devUrl, env),
+  )
   const seats = await newPage()
   const [first, second] = await openSeats(seats, devUrl)
   await drop(first, 4)
 
   // Change a rule
   appendTo('rules.test.ts')
-  await expect(shell(nextBlock('Terminal 2'), game)).rejects.toThrow('Missing expected exception')
+  await expect(shell(nextBlock('Terminal 2'), game, env)).rejects.toThrow('Missing expected exception')
   edit('rules.ts')
   await drop(second, 4)
   await seats.close()
-  await shell(nextBlock('Terminal 2'), game)
+  await shell(nextBlock('Terminal 2'), game, env)
 
   // Invite a friend
   appendTo('src/lobby.ts')
@@ -102,7 +115,7 @@ it('[DOC-20] the commands and code in docs/start/tutorial.md create a game, chan
   // Run the production server
   await dev[Symbol.asyncDispose]()
   const start = async () =>
-    cleanup.use(await startServing(nextBlock('Terminal 1'), game, url, { PORT: String(port) }))
+    cleanup.use(await startServing(nextBlock('Terminal 1'), game, url, { ...env, PORT: String(port) }))
   const server = await start()
   const [firstTab, secondTab] = await openTwoTabs(await newPage(), url)
   await drop(firstTab, 1)
@@ -119,4 +132,4 @@ it('[DOC-20] the commands and code in docs/start/tutorial.md create a game, chan
     nextBlock('Host').replace('cd my-game\n', ''),
   )
   expect(blocks).toEqual([])
-})
+}

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
+import { useVersions } from '#support/other-versions.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
 
 const run = promisify(execFile)
@@ -18,13 +19,12 @@ const CAMPAIGNS = [
 /** `later-nodes.test.ts` covers the versions between this one and the pinned one. */
 it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
   const selection = ['--config', 'test/support/jest/unit.config.js', `^(?!.*(${CAMPAIGNS.join('|')}))`]
-  const node = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node']
-  const npx = (...args: string[]) =>
-    run('npx', [...node, ...args], { cwd: ROOT, maxBuffer: MAX_OUTPUT_BYTES })
+  const env = { ...process.env, ...(await useVersions({ node: OLDEST_NODE })) }
+  const node = (...args: string[]) => run('node', args, { cwd: ROOT, env, maxBuffer: MAX_OUTPUT_BYTES })
   // On a Node that is too old, the global setup would download the pinned one.
   const isTooOld = "require('./scripts/pinned-node.js').isNodeTooOld({ toRun: true })"
-  expect((await npx('--print', isTooOld)).stdout).toContain('false')
-  const { stdout } = await npx('node_modules/jest/bin/jest.js', ...selection).catch(
+  expect((await node('--print', isTooOld)).stdout).toContain('false')
+  const { stdout } = await node('node_modules/jest/bin/jest.js', ...selection).catch(
     (error: { stdout: string; stderr: string }) => ({ stdout: `${error.stderr}\n${error.stdout}` }),
   )
   expect(stdout).toMatch(/^[1-9]\d* passed, 0 failed\s*$/m)
@@ -38,9 +38,8 @@ it.each(engines.node.match(/\d+\.\d+/g) ?? [])(
   '[DEV-980] the server loads with gamemesh/register on Node %s.0',
   async (version) => {
     const program = ['--import', 'gamemesh/register', '--import', 'gamemesh', '--print', 'process.version']
-    const { stdout } = await run('npx', ['--yes', `--package=node@${version}.0`, '--', 'node', ...program], {
-      cwd: ROOT,
-    })
+    const env = await useVersions({ node: `${version}.0` })
+    const { stdout } = await run('node', program, { cwd: ROOT, env })
     expect(stdout).toContain(`v${version}.0`)
   },
 )

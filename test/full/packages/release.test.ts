@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { shell } from '#support/browser/generated-game.ts'
+import { useVersions } from '#support/other-versions.ts'
 import { ROOT } from '#support/project-files.ts'
 
 const VERSION = '7.8.9-rc.1'
@@ -79,7 +80,7 @@ it('[PACK-842] the published tutorial needs no clone', () => {
 it('[PACK-841] npx finds a prerelease on any Node, and "new" runs on Node 20', async () => {
   expect(JSON.parse(read('package/package.json'))).not.toHaveProperty('engines')
 
-  await shell('npx --yes --package=node@20 -- node package/bin/gamemesh.js new on-node-20', clone)
+  await shell('node package/bin/gamemesh.js new on-node-20', clone, await useVersions({ node: '20' }))
 
   expect(read('on-node-20/.env')).toMatch(/^PLAYER_KEY=\w{64}$/m)
 })

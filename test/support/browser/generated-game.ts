@@ -13,8 +13,8 @@ import type { Env } from '../server-process.ts'
 const shellEnv = (env: Env = {}) => ({ ...process.env, NODE_ENV: undefined, NO_COLOR: '1', ...env })
 
 /** Runs shell commands, and returns their standard output. */
-export async function shell(commands: string, cwd: string): Promise<string> {
-  const { stdout } = await promisify(execFile)('sh', ['-ec', commands], { cwd, env: shellEnv() }).catch(
+export async function shell(commands: string, cwd: string, env?: Env): Promise<string> {
+  const { stdout } = await promisify(execFile)('sh', ['-ec', commands], { cwd, env: shellEnv(env) }).catch(
     (error) => {
       throw new Error(`${error.message}\n${error.stdout}`)
     },
@@ -31,9 +31,9 @@ export function requireTwoPlayers(folder: string, queue = 'duel'): void {
 }
 
 /** Creates, installs and builds a project whose queue requires two players. */
-export async function createGame(folder: string): Promise<void> {
-  await shell(`./bin/gamemesh.js new '${folder}'`, ROOT)
-  await shell('npm install --prefer-offline --no-audit && npm run build', folder)
+export async function createGame(folder: string, env?: Env): Promise<void> {
+  await shell(`./bin/gamemesh.js new '${folder}'`, ROOT, env)
+  await shell('npm install --prefer-offline --no-audit && npm run build', folder, env)
   requireTwoPlayers(folder)
 }
 
