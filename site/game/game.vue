@@ -10,11 +10,13 @@ const game = shallowRef<LocalGame<typeof rules>>()
 const board = ref<string[]>(Array(9).fill(''))
 const status = ref('Loading the game…')
 const isOver = ref(false)
+const winningLine = ref<number[]>([])
 
 function start() {
   game.value?.stop()
   game.value = new LocalGame(rules, { players: ['you'] })
   isOver.value = false
+  winningLine.value = []
 
   const match = game.value.seat('you')
   match.on('change', ({ state }) => {
@@ -24,6 +26,7 @@ function start() {
   })
   match.on('ended', ({ result }) => {
     isOver.value = true
+    winningLine.value = result?.line.split('').map(Number) ?? []
     if (!result?.winner) status.value = 'It’s a draw.'
     else status.value = result.winner === 'X' ? 'You win!' : 'The computer wins.'
   })
@@ -37,7 +40,8 @@ function move(square: number) {
 }
 
 function describe(square: number, mark: string) {
-  return `Row ${Math.floor(square / 3) + 1}, column ${(square % 3) + 1}: ${mark || 'empty'}`
+  const label = `Row ${Math.floor(square / 3) + 1}, column ${(square % 3) + 1}: ${mark || 'empty'}`
+  return winningLine.value.includes(square) ? `${label}, in the winning line` : label
 }
 
 onMounted(start)
@@ -53,7 +57,7 @@ onUnmounted(() => game.value?.stop())
         <button
           v-for="(mark, square) in board"
           :key="square"
-          :class="mark"
+          :class="[mark, { wins: winningLine.includes(square) }]"
           :aria-label="describe(square, mark)"
           :aria-disabled="!game || isOver"
           @click="move(square)"
@@ -117,6 +121,12 @@ onUnmounted(() => game.value?.stop())
 .board .X {
   background: var(--vp-c-brand-soft);
   color: var(--vp-c-brand-1);
+}
+
+.board .wins {
+  border-color: var(--vp-c-brand-1);
+  background: var(--vp-c-brand-1);
+  color: var(--vp-c-bg);
 }
 
 .board [aria-disabled='false']:hover {

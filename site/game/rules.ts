@@ -18,9 +18,9 @@ export const view = (state: State) => state
 function mark({ board, turn }: State, square: number) {
   board[square] = turn
   const state = { board, turn: turn === 'X' ? 'O' : 'X' }
-  const hasWon = LINES.some((line) => line.split('').every((i) => board[+i] === turn))
-  if (hasWon) return { state, result: { winner: turn } }
-  return board.includes('') ? { state } : { state, result: { winner: null } }
+  const line = LINES.find((squares) => squares.split('').every((i) => board[+i] === turn))
+  if (line) return { state, result: { winner: turn, line } }
+  return board.includes('') ? { state } : { state, result: { winner: null, line: '' } }
 }
 
 // The computer wins if it can, blocks if it must, and otherwise guesses.

@@ -14,7 +14,6 @@ const PICTURE_TEXT =
 <template>
   <header class="hero">
     <div class="pitch">
-      <img src="../../../docs/logo.svg" width="175" height="42" :alt="site.title" />
       <h1>{{ site.description }}</h1>
       <p>
         Write your rules in TypeScript, and run them on your own servers. Gamemesh finds opponents and places

@@ -9,6 +9,7 @@ import express from 'express'
 import type { Browser } from 'playwright-core'
 import { findViolations } from '#support/browser/accessibility.ts'
 import { openBrowser } from '#support/browser/browser.ts'
+import { takeScreenshots } from '#support/browser/screenshots.ts'
 import { readProjectFile } from '#support/project-files.ts'
 
 const SITE = join(import.meta.dirname, '../../../site')
@@ -62,12 +63,20 @@ it.each([
     await status.getByText('That square is taken.').waitFor()
     expect(await findViolations(page, {}, '.game')).toEqual([])
 
-    while (!(await status.getByText(/win|draw/).isVisible())) {
+    while (!(await status.getByText(/win/).isVisible())) {
+      const isDraw = await status.getByText('draw').isVisible()
+      if (isDraw) await page.getByRole('button', { name: 'New game' }).click()
       await emptySquares.first().press('Enter')
       await status.getByText(/Your turn|win|draw/).waitFor()
     }
+    const winningSquares = board.getByRole('button', { name: 'winning line' })
+    expect(await winningSquares.count()).toBe(3)
+    expect(await findViolations(page, {}, '.board')).toEqual([])
+    await takeScreenshots([page], `site-${colorScheme}`)
+
     await page.getByRole('button', { name: 'New game' }).click()
     expect(await emptySquares.count()).toBe(9)
+    expect(await winningSquares.count()).toBe(0)
   },
 )
 
