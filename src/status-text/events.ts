@@ -28,7 +28,7 @@ export function describeEventEn(event: ConsoleEvent): string {
     case 'killed':
       return `${event.region} was killed with ${pluralize(event.players, 'player')} online`
     case 'playersReconnected':
-      return `${event.players === 1 ? `The player from ${event.region}` : `All ${event.players} players from ${event.region}`} reconnected; the longest interruption was ${formatDuration(event.longestPauseMs, 'ms', 's')}`
+      return `${event.players === 1 ? `The demo player from ${event.region}` : `All ${event.players} demo players from ${event.region}`} reconnected; the longest interruption was ${formatDuration(event.longestPauseMs, 'ms', 's')}`
     default:
       return describeUnknown(event)
   }
@@ -61,7 +61,7 @@ export function describeEventRu(event: ConsoleEvent): string {
     case 'killed':
       return `Регион ${event.region} остановлен (игроков онлайн: ${event.players})`
     case 'playersReconnected':
-      return `${event.players === 1 ? `Игрок из ${event.region} переподключился` : `Все игроки из ${event.region} (${event.players}) переподключились`}; самый долгий перерыв — ${formatDuration(event.longestPauseMs, 'мс', 'с')}`
+      return `${event.players === 1 ? `Демоигрок из ${event.region} переподключился` : `Все демоигроки из ${event.region} (${event.players}) переподключились`}; самый долгий перерыв — ${formatDuration(event.longestPauseMs, 'мс', 'с')}`
     default:
       return describeUnknown(event)
   }

@@ -1,14 +1,9 @@
-import type { Cluster, ConsoleRegion, DemoPlayer, DemoState } from '../backend/console/state.ts'
+import type { Cluster, ConsoleRegion, DemoState } from '../backend/console/state.ts'
 import type { SummaryMessages } from './messages.ts'
 
 const MAX_NAMED_REGIONS = 5
 /** A demo player counts as stalled if a score has not been acknowledged within this time. */
 const STALLED_MS = 1_000
-/**
- * Players often fail over before the server detects the outage, so relocations are counted from this long before the
- * detection.
- */
-const FAILOVER_LEAD_MS = 10_000
 
 /** Summarizes the cluster in a sentence. It uses a single snapshot, so it never mixes old and new data. */
 export function overviewHeadline(
@@ -18,10 +13,10 @@ export function overviewHeadline(
 ): string {
   const { regions, audit } = cluster
   const unavailable = unavailableRegions(cluster)
-  if (unavailable.length > 0) return outageHeadline(unavailable, demo?.players ?? [], messages)
+  if (unavailable.length > 0) return outageHeadline(unavailable, messages)
   if (audit.lost.length > 0) return messages.sessionsLost(audit.lost.length)
   if (demo && hasStalledPlayers(demo)) return messages.playersStalled
-  if (demo && demo.players.length > 0) return demoHeadline(regions, demo.players, messages)
+  if (demo && regions.some(({ players }) => players)) return playersHeadline(regions, messages)
   if (demo && !totalSessions(regions)) return messages.noPlayers(countAliveServers(cluster))
   if (regions.length === 0) return messages.noRegions
   return healthyHeadline(cluster, messages)
@@ -56,23 +51,58 @@ export function hasStalledPlayers({ players, responseTimes }: DemoState): boolea
 /** Returns the total number of sessions, or undefined if no region has reported a count yet. */
 export function totalSessions(regions: readonly ConsoleRegion[]): number | undefined {
   const sessionCounts = regions.flatMap(({ sessions }) => sessions ?? [])
-  return sessionCounts.length === 0 ? undefined : sessionCounts.reduce((sum, count) => sum + count, 0)
+  return sessionCounts.length === 0 ? undefined : sum(sessionCounts)
 }
 
 /**
- * Counts each region's sessions while demo players are online. A region updates its own count only every few seconds,
- * so that count is used only if the cluster has more sessions than the demo has players.
+ * Counts each region's sessions. A region updates its count of sessions less often than its count of players, so the
+ * former is used only if the cluster has more sessions than players.
  */
-export function sessionsByRegion(
-  regions: readonly ConsoleRegion[],
-  players: readonly DemoPlayer[],
-): Map<string, number> {
-  const counts = new Map<string, number>()
-  for (const { region } of players) counts.set(region, (counts.get(region) ?? 0) + 1)
-  if ((totalSessions(regions) ?? 0) > players.length)
-    for (const { region, sessions = 0 } of regions)
-      counts.set(region, Math.max(sessions, counts.get(region) ?? 0))
-  return counts
+export function sessionsByRegion(regions: readonly ConsoleRegion[]): Map<string, number | undefined> {
+  const available = regions.filter(({ status }) => status !== 'unavailable')
+  const hasOnlyPlayers = countPlayers(available) >= (totalSessions(available) ?? Infinity)
+
+  const count = ({ players, sessions }: ConsoleRegion) => {
+    if (players === undefined) return sessions
+    return hasOnlyPlayers ? players : Math.max(players, sessions ?? 0)
+  }
+  return new Map(available.map((summary) => [summary.region, count(summary)]))
+}
+
+/** Returns true if players were connected to the unavailable regions, and all of them have relocated. */
+export function hasFailoverSucceeded(cluster: Cluster): boolean {
+  const { relocated, reconnecting } = followFailover(unavailableRegions(cluster))
+  return relocated > 0 && reconnecting === 0 && cluster.audit.lost.length === 0
+}
+
+/** Returns true if players or sessions are waiting in an unavailable region, or may be. */
+export function isFailoverPending(cluster: Cluster): boolean {
+  return !hasFailoverSucceeded(cluster) && unavailableRegions(cluster).some(({ sessions }) => sessions !== 0)
+}
+
+const countPlayers = (regions: readonly ConsoleRegion[]) => sum(regions.map(({ players = 0 }) => players))
+const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0)
+
+/** Compares the players that the unavailable regions last reported with the sessions that have left them since. */
+function followFailover(unavailable: readonly ConsoleRegion[]) {
+  const failover = { relocated: 0, reconnecting: 0, destinations: new Set<string>() }
+
+  for (const { players = 0, relocations = [], sessions = Infinity } of unavailable) {
+    // If a game has no sockets, its sessions relocate one by one, and the first of them is not a finished failover.
+    if (players === 0 && sessions > 0) continue
+
+    const departed = sum(relocations.map((relocation) => relocation.sessions))
+    // A player who exited after the last report has no session to relocate.
+    failover.reconnecting += Math.min(sessions, Math.max(0, players - departed))
+
+    for (const { to, sessions: count } of relocations) {
+      // If the destination has failed too, these players are among its own.
+      if (unavailable.some(({ region }) => region === to)) continue
+      failover.relocated += count
+      failover.destinations.add(to)
+    }
+  }
+  return failover
 }
 
 function healthyHeadline(cluster: Cluster, messages: SummaryMessages): string {
@@ -85,48 +115,35 @@ function healthyHeadline(cluster: Cluster, messages: SummaryMessages): string {
   return sentences.join(' ')
 }
 
-function outageHeadline(
-  unavailable: readonly ConsoleRegion[],
-  players: readonly DemoPlayer[],
-  messages: SummaryMessages,
-): string {
+function outageHeadline(unavailable: readonly ConsoleRegion[], messages: SummaryMessages): string {
   const names = unavailable.map(({ region }) => region)
   const outage = messages.outage(
     names.slice(0, MAX_NAMED_REGIONS),
     Math.max(0, names.length - MAX_NAMED_REGIONS),
   )
-  const isStranded = ({ region }: DemoPlayer) => names.includes(region)
-  const hasFailedOver = ({ lastRelocation }: DemoPlayer) =>
-    unavailable.some(
-      ({ region, unavailableSinceMs = 0 }) =>
-        lastRelocation?.from === region && lastRelocation.atMs >= unavailableSinceMs - FAILOVER_LEAD_MS,
-    )
-  const affected = players.filter((player) => isStranded(player) || hasFailedOver(player))
-  const relocated = affected.filter((player) => !isStranded(player) && player.isLive)
-  const to = [...new Set(relocated.map(({ region }) => region))].sort()
   const sentences = [outage]
-  if (affected.length > 0) sentences.push(messages.failover(relocated.length, affected.length, to))
-  // Omit the session count if all of the sessions belong to demo players, because the headline already mentions them.
-  const sessions = totalSessions(unavailable)
-  if (sessions !== undefined && (affected.length === 0 || sessions > affected.length - relocated.length))
+
+  const { relocated, reconnecting, destinations } = followFailover(unavailable)
+  const affected = relocated + reconnecting
+  if (affected > 0) sentences.push(messages.failover(relocated, affected, [...destinations].sort()))
+
+  // The headline has already mentioned the sessions of the players who are reconnecting.
+  const sessions = totalSessions(unavailable) ?? 0
+  if (sessions > reconnecting)
     sentences.push(messages.sessionsStranded(sessions, names.length === 1 ? names[0] : undefined))
   return sentences.join(' ')
 }
 
-function demoHeadline(
-  regions: readonly ConsoleRegion[],
-  players: readonly DemoPlayer[],
-  messages: SummaryMessages,
-): string {
-  const counts = [...sessionsByRegion(regions, players)].filter(([, count]) => count > 0)
-  const places = counts
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([region, count]) => messages.playersInRegion(count, region))
-    .join(', ')
-  const sessions = counts.reduce((sum, [, count]) => sum + count, 0)
-  return sessions > players.length
-    ? messages.sessionsWithDemo(sessions, places, players.length)
-    : messages.playersOnline(players.length, places)
+function playersHeadline(regions: readonly ConsoleRegion[], messages: SummaryMessages): string {
+  const places = regions.flatMap(({ region, players }) =>
+    players ? messages.playersInRegion(players, region) : [],
+  )
+  const online = countPlayers(regions)
+  const sentences = [messages.playersOnline(online, places.join(', '))]
+
+  const otherSessions = (totalSessions(regions) ?? 0) - online
+  if (otherSessions > 0) sentences.push(messages.sessionsWithoutPlayer(otherSessions))
+  return sentences.join(' ')
 }
 
 export function countAliveServers({ servers }: Cluster): number {

@@ -9,7 +9,7 @@ import { playersRu, pluralFormRu, pluralize, pluralizeRu, sessionsRu } from './f
 export interface SummaryMessages {
   readonly noPlayers: (servers: number) => string
   readonly playersOnline: (players: number, places: string) => string
-  readonly sessionsWithDemo: (sessions: number, places: string, demoPlayers: number) => string
+  readonly sessionsWithoutPlayer: (sessions: number) => string
   readonly playersInRegion: (players: number, region: string) => string
   readonly playersStalled: string
   readonly unhealthy: (server: string, problem: string) => string
@@ -42,8 +42,8 @@ const PROBLEMS_RU: Readonly<Record<string, string>> = {
 export const SUMMARY_EN: SummaryMessages = {
   noPlayers: (servers) => `${pluralize(servers, 'server')}, no players yet.`,
   playersOnline: (players, places) => `${pluralize(players, 'player')} online: ${places}.`,
-  sessionsWithDemo: (sessions, places, demoPlayers) =>
-    `${pluralize(sessions, 'session')}: ${places}, including ${pluralize(demoPlayers, 'demo player')}.`,
+  sessionsWithoutPlayer: (sessions) =>
+    `${pluralize(sessions, 'other session')} ${sessions === 1 ? 'has' : 'have'} no connected player.`,
   playersInRegion: (players, region) => `${players} in ${region}`,
   playersStalled: 'Some players have been waiting over a second for a response.',
   unhealthy: (server, problem) => `${server} is unhealthy: ${explainProblem(problem).description}.`,
@@ -57,7 +57,7 @@ export const SUMMARY_EN: SummaryMessages = {
     return `${relocated} of ${players} affected players relocated to ${to}.`
   },
   sessionsStranded: (sessions, region = 'those regions') =>
-    `${sessions === 0 ? 'No sessions' : pluralize(sessions, 'session')} ${sessions === 1 ? 'remains' : 'remain'} in ${region}.`,
+    `${pluralize(sessions, 'session')} ${sessions === 1 ? 'remains' : 'remain'} in ${region}.`,
   sessionsLost: (sessions) =>
     `${pluralize(sessions, 'acknowledged session')} ${sessions === 1 ? 'is' : 'are'} missing from the store.`,
   allRegionsAvailable: (sessions, regions) =>
@@ -74,8 +74,7 @@ export const SUMMARY_EN: SummaryMessages = {
 export const SUMMARY_RU: SummaryMessages = {
   noPlayers: (servers) => `${pluralizeRu(servers, 'сервер', 'сервера', 'серверов')}, игроков пока нет.`,
   playersOnline: (count, places) => `${playersRu(count)} онлайн: ${places}.`,
-  sessionsWithDemo: (count, places, demoPlayers) =>
-    `${sessionsRu(count)}: ${places}. Из них демоигроков: ${demoPlayers}.`,
+  sessionsWithoutPlayer: (count) => `Ещё ${sessionsRu(count)} без подключённого игрока.`,
   playersInRegion: (count, region) => `${count} в ${region}`,
   playersStalled: 'Некоторые игроки ждут ответа дольше секунды.',
   unhealthy: (server, problem) => `Сервер ${server} неисправен: ${PROBLEMS_RU[problem] ?? problem}.`,
@@ -92,9 +91,7 @@ export const SUMMARY_RU: SummaryMessages = {
     return `В ${to} ${pluralFormRu(relocated, 'перешёл', 'перешли')} ${relocated} из ${pluralizeRu(count, 'игрока', 'игроков', 'игроков')}.`
   },
   sessionsStranded: (count, region = 'этих регионах') =>
-    count === 0
-      ? `Активных сессий в ${region} не осталось.`
-      : `В ${region} ${pluralFormRu(count, 'остаётся', 'остаются')} ${sessionsRu(count)}.`,
+    `В ${region} ${pluralFormRu(count, 'остаётся', 'остаются')} ${sessionsRu(count)}.`,
   sessionsLost: (count) =>
     `Из хранилища ${pluralFormRu(count, 'пропала', 'пропали')} ${pluralizeRu(count, 'подтверждённая сессия', 'подтверждённые сессии', 'подтверждённых сессий')}.`,
   allRegionsAvailable: (count, regions) =>

@@ -25,7 +25,9 @@ import {
   countAliveServers,
   countedRegions,
   describeUnhealthyServers,
+  hasFailoverSucceeded,
   hasStalledPlayers,
+  isFailoverPending,
   overviewHeadline,
   sessionsByRegion,
   totalSessions,
@@ -49,7 +51,6 @@ export function Overview() {
   const { login, queues } = clusterState.server
   const hasCardGame = queues.includes('cards')
   const hasStrandedSessions = Boolean(totalSessions(unavailableRegions(clusterState)))
-  const isFailing = unavailableRegions(clusterState).length > 0 || clusterState.audit.lost.length > 0
   const isPlaying = demoState !== undefined && demoState.players.length > 0
   const sampleQueue = hasCardGame ? 'cards' : queues[0]
   return (
@@ -57,7 +58,7 @@ export function Overview() {
       {hasCardGame && <Welcome />}
       <div class="headline">
         <div>
-          <h1 aria-live="polite" class={isFailing ? 'bad' : undefined}>
+          <h1 aria-live="polite" class={headlineState(clusterState)}>
             {sentence}
           </h1>
           {hasStrandedSessions && <p>{labels.strandedHint}</p>}
@@ -66,19 +67,14 @@ export function Overview() {
               {line}
             </p>
           ))}
-          {demoState && <p class="quiet">{isPlaying ? labels.mapHint : labels.hint}</p>}
+          {demoState && !hasCardGame && !isPlaying && <p class="quiet">{labels.hint}</p>}
         </div>
         <div class="buttons">
           {demoState && <DemoButtons demo={demoState} />}
           {clusterState.server.role === 'main' && <RemoveButtons cluster={clusterState} />}
         </div>
       </div>
-      <div>
-        <Stats stats={tiles(clusterState, demoState)} />
-        <p class="quiet footnote">
-          {labels.auditScope(AUDIT_SAMPLE_SIZE, clusterState.audit.servers, countServers(clusterState))}
-        </p>
-      </div>
+      <Stats stats={tiles(clusterState, demoState)} />
       <ClusterFailures {...rules} />
       {/* In the demo, the charts come after the map. */}
       {!demoState && <Charts />}
@@ -87,6 +83,7 @@ export function Overview() {
           {clusterState.regions.length > 0 && (
             <div class="panel stack">
               <RegionMap regions={clusterState.regions} demo={demoState} label={sentence} />
+              {isPlaying && <p class="quiet footnote">{labels.mapHint}</p>}
               {isPlaying && <ResponseTimes demo={demoState} />}
             </div>
           )}
@@ -103,10 +100,18 @@ export function Overview() {
             <h2>{labels.eventsTitle}</h2>
             <EventList />
           </section>
+          <p class="quiet footnote">
+            {labels.auditScope(AUDIT_SAMPLE_SIZE, clusterState.audit.servers, countServers(clusterState))}
+          </p>
         </div>
       </div>
     </>
   )
+}
+
+function headlineState(clusterState: Cluster): Stat['state'] {
+  if (hasFailoverSucceeded(clusterState)) return 'good'
+  return isFailoverPending(clusterState) || clusterState.audit.lost.length > 0 ? 'bad' : undefined
 }
 
 /** The game opens in a new tab, because the player needs the console to kill a region. */
@@ -146,9 +151,9 @@ function DemoButtons({ demo: demoState }: { readonly demo: DemoState }) {
             ({ region, status, isMain }) =>
               !isMain && status !== 'unavailable' && !demoState.down.includes(region),
           )
-          .map(({ region }) => (
+          .map(({ region, players = 0 }) => (
             <Action key={region} kind="danger" act={() => command({ do: 'kill', region })}>
-              {labels.killRegion(region)}
+              {labels.killRegion(region)} ({labels.playersInRegion(players)})
             </Action>
           ))}
       {isPlaying && <Action act={() => command({ do: 'play', players: 0 })}>{labels.removePlayers}</Action>}
@@ -193,13 +198,14 @@ function countServers(clusterState: Cluster): number {
   return members.length + forgotten.length
 }
 
-/** A tile is green only while the whole cluster is healthy. */
+/** A tile is green only while the whole cluster is healthy, or has completed a failover. */
 function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] {
   const { stats } = labels
   const { audit, connectedPlayers, matchesInPlay } = clusterState
   const regions = countedRegions(clusterState)
+  const hasFailedOver = hasFailoverSucceeded(clusterState)
   const hasOutage =
-    unavailableRegions(clusterState).length > 0 ||
+    (unavailableRegions(clusterState).length > 0 && !hasFailedOver) ||
     Boolean(clusterState.unhealthyServers?.length) ||
     Boolean(clusterState.blockedLinks?.length)
   const unavailable = regions.filter(({ status }) => status === 'unavailable').length
@@ -216,7 +222,10 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
     name: stats.regions,
     value: String(available),
     note: stats.outOf(String(regions.length)),
-    state: unavailable === 0 && available < regions.length ? 'warning' : stateOf(unavailable, regions.length),
+    state:
+      (unavailable === 0 || hasFailedOver) && available < regions.length
+        ? 'warning'
+        : stateOf(unavailable, regions.length),
   }
   const matches = {
     name: stats.matchesInPlay,
@@ -241,12 +250,11 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
       // Demo players play no matches, so a count of 0 beside them would look like a failure.
       ...(matchesInPlay ? [matches] : []),
       {
-        name: stats.unacknowledged,
+        name: stats.slowSaves,
         value: String(demoState.unacknowledged),
         note: stats.outOf(formatCount(demoState.scores)),
         state: stateOf(demoState.unacknowledged, demoState.scores),
       },
-      { name: stats.sessionsRelocated, value: String(demoState.relocated) },
       {
         name: stats.longestInterruption,
         value: strings.matches.duration(demoState.longestPauseMs),
@@ -277,9 +285,9 @@ interface RegionMapProps {
 /** Draws a map of the regions. Regions without a location are listed below the map. */
 function RegionMap({ regions, demo: demoState, label }: RegionMapProps) {
   const players = demoState?.players ?? []
-  const counts = sessionsByRegion(regions, players)
-  const labeled = regions.map(({ region, status, sessions, latitude, longitude }) => {
-    const count = players.length > 0 ? (counts.get(region) ?? 0) : sessions
+  const counts = sessionsByRegion(regions)
+  const labeled = regions.map(({ region, status, latitude, longitude }) => {
+    const count = counts.get(region)
     const isUnavailable = status === 'unavailable'
     const detail = isUnavailable
       ? strings.summary.status.unavailable
@@ -378,6 +386,7 @@ const STATES: Partial<Record<ConsoleEvent['kind'], Stat['state']>> = {
   unavailable: 'bad',
   killed: 'bad',
   recovered: 'good',
+  relocated: 'good',
   playersReconnected: 'good',
   draining: 'warning',
 }

@@ -46,7 +46,7 @@ export class ClusterObserver {
   #nextCountAtMs = 0
   /** When the cached session counts expire. Relocating a session invalidates the counts immediately. */
   #countsExpireAtMs = 0
-  #unavailableSinceMs = new Map<string, number>()
+  #unavailable = new Set<string>()
 
   constructor(deps: ClusterObserverDeps) {
     this.#deps = deps
@@ -84,7 +84,7 @@ export class ClusterObserver {
     for (const name of peers)
       if (nowMs >= (this.#nextPingAtMs.get(name) ?? 0)) runGuarded(runtime, () => this.#ping(name))
     this.#prober.poll(() => this.#urlsOutsideMesh())
-    if (nowMs >= Math.max(this.#nextCountAtMs, this.#countsExpireAtMs) && this.#unavailableSinceMs.size > 0)
+    if (nowMs >= Math.max(this.#nextCountAtMs, this.#countsExpireAtMs) && this.#unavailable.size > 0)
       runGuarded(runtime, () => this.#countStrandedSessions())
   }
 
@@ -134,7 +134,7 @@ export class ClusterObserver {
    * an unavailable region stays in the list unless an operator removes it.
    */
   regions(): ConsoleRegion[] {
-    const { servers, mesh, regionHealth, runtime } = this.#deps
+    const { servers, mesh, regionHealth } = this.#deps
     const instances = Map.groupBy(servers.list(), ({ region }) => region)
     const members = Map.groupBy(mesh.members(), ({ descriptor }) => descriptor?.region)
     const expected = new Set(regionHealth.expected)
@@ -150,16 +150,11 @@ export class ClusterObserver {
           : this.#summarize(region, trusted, members.get(region) ?? [])
       })
       .filter(({ region, status }) => status !== 'unavailable' || !regionHealth.removed.includes(region))
-    this.#unavailableSinceMs = new Map(
-      regions
-        .filter(({ status }) => status === 'unavailable')
-        .map(({ region }) => [
-          region,
-          this.#unavailableSinceMs.get(region) ?? Math.floor(runtime.wallNowMs()),
-        ]),
+    this.#unavailable = new Set(
+      regions.flatMap(({ region, status }) => (status === 'unavailable' ? region : [])),
     )
     for (const region of this.#strandedSessions.keys())
-      if (!this.#unavailableSinceMs.has(region)) this.#strandedSessions.delete(region)
+      if (!this.#unavailable.has(region)) this.#strandedSessions.delete(region)
     return regions.map((region) => this.#withOutage(region))
   }
 
@@ -200,11 +195,10 @@ export class ClusterObserver {
 
   /** The last session count from an unavailable region is stale, so this method uses the count from the store. */
   #withOutage(summary: ConsoleRegion): ConsoleRegion {
-    const unavailableSinceMs = this.#unavailableSinceMs.get(summary.region)
-    if (unavailableSinceMs === undefined) return summary
+    if (summary.status !== 'unavailable') return summary
     const { sessions: _, ...rest } = summary
     const sessions = this.#strandedSessions.get(summary.region)
-    return { ...rest, unavailableSinceMs, ...(sessions !== undefined && { sessions }) }
+    return { ...rest, ...(sessions !== undefined && { sessions }) }
   }
 
   #isAvailable(server: RegionInstance, members: readonly MeshMember[]): boolean {
@@ -251,7 +245,7 @@ export class ClusterObserver {
     this.#nextCountAtMs = Infinity
     this.#countsExpireAtMs = startedAtMs + COUNT_INTERVAL_MS
     const isExpected = (region: string) => Number(regionHealth.expected.includes(region))
-    const regions = [...this.#unavailableSinceMs.keys()].sort((a, b) => isExpected(b) - isExpected(a))
+    const regions = [...this.#unavailable].sort((a, b) => isExpected(b) - isExpected(a))
     try {
       await withDeadline(runtime, COUNT_TIMEOUT_MS, async (deadline) => {
         for (const region of regions.slice(0, MAX_COUNTED_REGIONS))

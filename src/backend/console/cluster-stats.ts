@@ -13,6 +13,7 @@ import {
   type ClusterAudit,
   type History,
   type MatchStats,
+  type RegionPlayers,
   type ServerStoreHealth,
   type StoreHealth,
 } from './state.ts'
@@ -91,6 +92,8 @@ export class ClusterStats {
     string,
     { readonly receivedAtMs: number; readonly report: ServerReport }
   >(MAX_SERVERS)
+  /** For each region, the number of sessions that have moved to each other region since its last report. */
+  readonly #relocations = new BoundedMap<string, Map<string, number>>(MAX_SERVERS)
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
   #polledAtMs = -Infinity
@@ -155,11 +158,26 @@ export class ClusterStats {
       .sort((a, b) => (`${a.region} ${a.name}` < `${b.region} ${b.name}` ? -1 : 1))
   }
 
-  /** Adds up the recent reports. The players of a silent server are counted again when they reconnect. */
-  connectedPlayers(): number | undefined {
-    const recent = this.reports().filter(({ ageMs }) => ageMs <= MAX_HEALTH_AGE_MS)
-    if (recent.length === 0) return undefined
-    return recent.reduce((sum, { report }) => sum + (report.connectedPlayers ?? 0), 0)
+  sessionsRelocated(from: string, to: string, sessions: number): void {
+    const destinations = this.#relocations.get(from)
+    destinations?.set(to, (destinations.get(to) ?? 0) + sessions)
+  }
+
+  /**
+   * Adds up each region's latest reports. If one of its servers falls silent, that server's players count again when
+   * they reconnect. If all of them do, the region keeps its last count, which is how many players have to fail over.
+   */
+  playersByRegion(): Map<string, RegionPlayers> {
+    const result = new Map<string, RegionPlayers>()
+    for (const [region, reports] of Map.groupBy(this.reports(), ({ report }) => report.region)) {
+      const newestAgeMs = Math.min(...reports.map(({ ageMs }) => ageMs))
+      const latest = reports.filter(({ ageMs }) => ageMs - newestAgeMs <= MAX_HEALTH_AGE_MS)
+      result.set(region, {
+        players: latest.reduce((sum, { report }) => sum + (report.connectedPlayers ?? 0), 0),
+        relocations: [...(this.#relocations.get(region) ?? [])].map(([to, sessions]) => ({ to, sessions })),
+      })
+    }
+    return result
   }
 
   matchStats(): MatchStats {
@@ -205,6 +223,7 @@ export class ClusterStats {
     const maxSlot = slotAt(runtime.wallNowMs())
     for (const sample of report.samples)
       if (sample[0] > (samples.at(-1)?.[0] ?? 0) && sample[0] <= maxSlot) samples.push(sample)
+    this.#relocations.setAsNewest(report.region, new Map())
     this.#servers.setAsNewest(name, {
       receivedAtMs: runtime.monotonicNowMs(),
       // The charts lag by up to one slot, so they need one extra sample.

@@ -8,7 +8,7 @@ import { problemCode, RequestRejectedError } from '../../platform/http/problems.
 import type { ClusterObserver } from './cluster-observer.ts'
 import type { ClusterStats } from './cluster-stats.ts'
 import { EventLog } from './event-log.ts'
-import type { Cluster, ConsoleMessage, DemoCommand, DemoEvent, DemoState } from './state.ts'
+import type { Cluster, ConsoleMessage, ConsoleRegion, DemoCommand, DemoEvent, DemoState } from './state.ts'
 
 export const MAX_CONSOLES = 50
 /** Each page receives at most four updates per second. */
@@ -78,7 +78,7 @@ export class ConsoleFeeds {
   constructor(deps: ConsoleDeps) {
     this.#deps = deps
     this.log = new EventLog(deps.runtime)
-    deps.demo?.onEvent((event) => this.log.add(event))
+    deps.demo?.onEvent((event) => this.#recordDemoEvent(event))
   }
 
   get size(): number {
@@ -183,6 +183,13 @@ export class ConsoleFeeds {
     }
   }
 
+  #recordDemoEvent(event: DemoEvent): void {
+    if (event.kind !== 'killed') return this.log.add(event)
+
+    const players = this.#deps.stats?.playersByRegion().get(event.region)?.players ?? 0
+    this.log.add({ ...event, players })
+  }
+
   #isStarting(): boolean {
     return this.#deps.isDiscovering() || this.#deps.observer.isAwaitingDescriptor
   }
@@ -251,8 +258,10 @@ export class ConsoleFeeds {
     page.socket.send(text)
   }
 
-  #buildClusterState(regions = this.#deps.observer.regions()): Cluster {
+  #buildClusterState(observed = this.#deps.observer.regions()): Cluster {
     const { identity, observer, stats } = this.#deps
+    const players = stats?.playersByRegion()
+    const regions = observed.map((summary) => ({ ...summary, ...players?.get(summary.region) }))
     return {
       server: identity,
       regions: regions.filter(
@@ -262,8 +271,14 @@ export class ConsoleFeeds {
       unhealthyServers: observer.unhealthyServers(),
       blockedLinks: observer.blockedLinks(),
       audit: stats?.audit() ?? { checked: 0, lost: [], servers: 0 },
-      connectedPlayers: stats?.connectedPlayers(),
+      connectedPlayers: countConnectedPlayers(regions),
       ...stats?.matchStats(),
     }
   }
+}
+
+/** The players of an unavailable region count again when they reconnect. */
+function countConnectedPlayers(regions: readonly ConsoleRegion[]): number | undefined {
+  const counts = regions.flatMap(({ status, players }) => (status === 'unavailable' ? [] : (players ?? [])))
+  return counts.length === 0 ? undefined : counts.reduce((sum, count) => sum + count)
 }

@@ -52,15 +52,21 @@ export interface ClusterAudit {
   readonly servers: number
 }
 
-export interface ConsoleRegion {
+/** What a region's servers last reported, and what has changed since. After a failure, this describes the failover. */
+export interface RegionPlayers {
+  /** The number of players who were connected at the last report. */
+  readonly players: number
+  /** The sessions that have left the region since that report. */
+  readonly relocations: readonly { readonly to: string; readonly sessions: number }[]
+}
+
+export interface ConsoleRegion extends Partial<RegionPlayers> {
   readonly region: string
   readonly status: 'available' | 'draining' | 'unavailable'
   /** Set for a main server's region. That region is listed only while it is unavailable or has sessions. */
   readonly isMain?: true
   /** Set if the region is known only from registrations, and has never had a server in the mesh. */
   readonly isThirdParty?: true
-  /** When this server detected that the region is unavailable. Omitted unless the region is unavailable. */
-  readonly unavailableSinceMs?: number
   /** The number of servers that are responding. */
   readonly instances: number
   /** The number of active sessions. Omitted until a server has counted them. */
@@ -123,13 +129,16 @@ export type ConsoleEvent = { readonly atMs: number } & (
     }
   | { readonly kind: 'relocated'; readonly from: string; readonly to: string; readonly sessions: number }
   | { readonly kind: 'sessionLost'; readonly sessionId: string }
-  | DemoEvent
+  | { readonly kind: 'killed'; readonly region: string; readonly players: number }
+  | DemoPlayersEvent
 )
 
-export type DemoEvent =
+/** The supervisor knows only the demo's players, so the server counts the players of a killed region. */
+export type DemoEvent = { readonly kind: 'killed'; readonly region: string } | DemoPlayersEvent
+
+type DemoPlayersEvent =
   | { readonly kind: 'playersJoined'; readonly players: Readonly<Record<string, number>> }
   | { readonly kind: 'playersLeft'; readonly players: number }
-  | { readonly kind: 'killed'; readonly region: string; readonly players: number }
   | {
       readonly kind: 'playersReconnected'
       readonly region: string
@@ -146,7 +155,6 @@ export interface DemoState {
   readonly scores: number
   /** The number of scores that were not acknowledged within ten seconds. */
   readonly unacknowledged: number
-  readonly relocated: number
   readonly longestPauseMs: number
   /** The median and maximum response time for each second, oldest first. */
   readonly responseTimes: readonly ResponseTimes[]
@@ -162,7 +170,6 @@ export interface DemoPlayer {
   readonly startRegion: string
   readonly region: string
   readonly isLive: boolean
-  readonly lastRelocation?: { readonly from: string; readonly atMs: number }
 }
 
 export type ResponseTimes = readonly [atMs: number, medianMs: number, longestMs: number]
@@ -170,7 +177,7 @@ export type ResponseTimes = readonly [atMs: number, medianMs: number, longestMs:
 export interface Kill {
   readonly region: string
   readonly atMs: number
-  /** The IDs of the players who were in the region when it was killed. */
+  /** The IDs of the demo players who were in the region when it was killed. */
   readonly players: readonly string[]
 }
 

@@ -9,7 +9,6 @@ export const NO_DEMO: DemoState = {
   players: [],
   scores: 0,
   unacknowledged: 0,
-  relocated: 0,
   longestPauseMs: 0,
   responseTimes: [],
 }

@@ -82,6 +82,7 @@ export function composeConsole(
   events.on('requestFinished', (route, status, seconds) => traffic.requestFinished(route, status, seconds))
   events.on('sessionsRelocated', (from, to, count) => {
     feeds.log.relocated(from, to, count)
+    stats?.sessionsRelocated(from, to, count)
     observer.sessionsRelocated()
   })
   return {

@@ -23,18 +23,13 @@ class Player {
   readonly startRegion: string
   isLive = false
   score = 0
-  lastRelocation: DemoPlayer['lastRelocation']
   /** When the player sent the score that is still unacknowledged. */
   pendingSinceMs: number | undefined
 
-  constructor(session: GameSession, onRelocated: () => void) {
+  constructor(session: GameSession) {
     this.session = session
     this.startRegion = session.region
     session.on('connection', ({ status }) => (this.isLive = status === 'live'))
-    session.on('moved', ({ from }) => {
-      this.lastRelocation = { from, atMs: Date.now() }
-      onRelocated()
-    })
   }
 
   snapshot(): DemoPlayer {
@@ -46,7 +41,6 @@ class Player {
       startRegion: this.startRegion,
       region,
       isLive: this.isLive,
-      ...(this.lastRelocation && { lastRelocation: this.lastRelocation }),
     }
   }
 }
@@ -60,7 +54,6 @@ export class DemoPlayers {
   readonly #timers: readonly ReturnType<typeof setInterval>[]
   #scores = 0
   #unacknowledged = 0
-  #relocated = 0
   #longestPauseMs = 0
   #responseTimes: ResponseTimes[] = []
   #second: number[] = []
@@ -108,10 +101,7 @@ export class DemoPlayers {
     const client: Gamemesh = await connect(this.#url, token === undefined ? {} : { token })
     // All regions run on one machine and have the same latency, so each player picks a home region at random.
     const home = client.regions[Math.floor(Math.random() * client.regions.length)]
-    const player = new Player(
-      await client.start(userId, home && { region: home.region }),
-      () => (this.#relocated += 1),
-    )
+    const player = new Player(await client.start(userId, home && { region: home.region }))
     player.session.on('ended', () => this.#players.delete(player))
     this.#players.add(player)
     this.#keepScoring(player).catch((error: unknown) => {
@@ -144,7 +134,7 @@ export class DemoPlayers {
   }
 
   #resetStats(): void {
-    this.#scores = this.#unacknowledged = this.#relocated = this.#longestPauseMs = 0
+    this.#scores = this.#unacknowledged = this.#longestPauseMs = 0
     this.#responseTimes = []
     this.#second = []
   }
@@ -170,7 +160,6 @@ export class DemoPlayers {
       players: [...this.#players].map((player) => player.snapshot()),
       scores: this.#scores,
       unacknowledged: this.#unacknowledged,
-      relocated: this.#relocated,
       longestPauseMs: Math.round(this.#longestPauseMs),
       responseTimes: this.#responseTimes,
     }

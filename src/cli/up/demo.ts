@@ -54,7 +54,7 @@ export class SupervisedDemo {
       this.#kill = { region, atMs: Date.now(), players: inRegion }
       this.#hasReportedRelocation = inRegion.length === 0
       this.#players?.send({ forgetPauses: true } satisfies PlayersCommand)
-      this.#event({ kind: 'killed', region, players: inRegion.length })
+      this.#event({ kind: 'killed', region })
     }
     this.#update({ down: isStopped ? [...others, region] : others })
   }
@@ -109,7 +109,7 @@ export class SupervisedDemo {
     this.#reportRelocation()
   }
 
-  /** Emits an event once every player from the killed region has reconnected to another region. */
+  /** Emits an event once every demo player from the killed region has reconnected to another region. */
   #reportRelocation(): void {
     const kill = this.#kill
     if (!kill || this.#hasReportedRelocation) return
@@ -124,7 +124,7 @@ export class SupervisedDemo {
     const { region } = kill
     this.#event({ kind: 'playersReconnected', region, players: affected.length, longestPauseMs })
     this.#deps.printNotice(
-      `${region} is unavailable; its ${affected.length} players relocated to other regions, and the longest interruption was ${longestPauseMs} ms`,
+      `${region} is unavailable; its ${affected.length} demo players relocated to other regions, and the longest interruption was ${longestPauseMs} ms`,
     )
   }
 

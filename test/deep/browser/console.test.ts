@@ -76,7 +76,7 @@ describe('the overview', () => {
 
     const id = await startSession(cluster.url, 'dee')
     const [eu, us] = await Promise.all(['eu', 'us'].map(countActiveSessions))
-    await headline(page, /^25 sessions: .*, including 24 demo players\.$/)
+    await headline(page, /^24 players online: 24 in us\. 1 other session has no connected player\.$/)
     expect(await page.locator('.map span').allTextContents()).toEqual([`eu ${eu}`, `us ${us}`])
 
     await fetch(`${cluster.url}/game/exit`, {

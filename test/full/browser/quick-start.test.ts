@@ -14,7 +14,7 @@ it('[CON-59, CON-62] the console explains each step of the quick start', async (
 
   const sessionId = await startSession(`http://127.0.0.1:${port + 1}`, 'alice')
   await page.getByRole('button', { name: 'Add 24 players' }).click()
-  await headline(/^25 sessions.*24 demo players/)
+  await headline(/^24 players online.* 1 other session has no connected player/)
   expect(await hint.count()).toBe(0)
 
   await page.getByRole('button', { name: 'Kill region eu' }).click()

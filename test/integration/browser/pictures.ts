@@ -4,7 +4,7 @@ import { startCluster } from '#support/e2e/live-server.ts'
 import { openBrowser } from '#support/browser/browser.ts'
 
 const FOLDER = join(import.meta.dirname, '../../../docs/pictures')
-const VIEWPORT = { width: 1_000, height: 590 }
+const VIEWPORT = { width: 1_000, height: 576 }
 /** Long enough for the players to settle on the map. */
 const ANIMATION_MS = 2_000
 
@@ -21,7 +21,6 @@ await page.waitForTimeout(ANIMATION_MS)
 await page.getByRole('button', { name: 'Kill region eu' }).click()
 await page.getByRole('heading', { name: /All \d+ affected players relocated to region us\.$/ }).waitFor()
 await page.getByText('of 24 checked').waitFor()
-// Until the last report of eu expires, its players are counted twice.
 await page.getByText('Servers reporting: 2 of 3').waitFor()
 await page.waitForTimeout(ANIMATION_MS)
 for (const colorScheme of ['light', 'dark'] as const) {

@@ -113,7 +113,6 @@ describe('every route of a protected server', () => {
             players: [],
             scores: 0,
             unacknowledged: 0,
-            relocated: 0,
             longestPauseMs: 0,
             responseTimes: [],
           },

@@ -82,18 +82,39 @@ function createCluster() {
 
 const nonZero = (values: readonly (number | null)[]) => values.filter(Boolean)
 
-it('[CON-648] counts the connected players of the servers that respond', async () => {
-  const { addServer, advance, responders } = createCluster()
-  const [eu, us] = [addServer('eu'), addServer('us')]
-  eu.state.isWatched = true
-  eu.state.connectedPlayers = 3
-  us.state.connectedPlayers = 4
-  await advance(2_000)
-  expect(eu.stats.connectedPlayers()).toBe(7)
+describe("a region's players", () => {
+  it('[CON-648] are those of its servers that respond', async () => {
+    const { addServer, advance, responders } = createCluster()
+    const [first, second] = [addServer('eu', 'eu-1'), addServer('eu', 'eu-2')]
+    first.state.isWatched = true
+    first.state.connectedPlayers = 3
+    second.state.connectedPlayers = 4
+    await advance(2_000)
+    expect(first.stats.playersByRegion().get('eu')?.players).toBe(7)
 
-  responders.delete('us')
-  await advance(5_000)
-  expect(eu.stats.connectedPlayers()).toBe(3)
+    responders.delete('eu-2')
+    await advance(6_000)
+    expect(first.stats.playersByRegion().get('eu')?.players).toBe(3)
+  })
+
+  it('[CON-2183] are remembered after it fails, with only the relocations since its last report', async () => {
+    const { addServer, advance, responders } = createCluster()
+    const [eu, { stats }] = [addServer('eu'), addServer('us')]
+    eu.state.connectedPlayers = 3
+    await advance(MINUTE_MS)
+    stats.sessionsRelocated('eu', 'us', 50)
+    await advance(MINUTE_MS)
+
+    responders.delete('eu')
+    stats.sessionsRelocated('eu', 'us', 1)
+    await advance(MINUTE_MS)
+    stats.sessionsRelocated('eu', 'us', 2)
+
+    expect(stats.playersByRegion().get('eu')).toEqual({
+      players: 3,
+      relocations: [{ to: 'us', sessions: 3 }],
+    })
+  })
 })
 
 describe('the traffic history', () => {

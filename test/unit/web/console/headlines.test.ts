@@ -1,7 +1,19 @@
 import { describe, expect, it } from '@jest/globals'
-import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '#src/backend/console/state.ts'
+import type {
+  Cluster,
+  ConsoleEvent,
+  ConsoleRegion,
+  DemoPlayer,
+  DemoState,
+} from '#src/backend/console/state.ts'
 import { NO_DEMO } from '#src/backend/startup/supervisor-link.ts'
-import { describeUnhealthyServers, overviewHeadline } from '#src/status-text/headline.ts'
+import {
+  describeUnhealthyServers,
+  hasFailoverSucceeded,
+  isFailoverPending,
+  overviewHeadline,
+  sessionsByRegion,
+} from '#src/status-text/headline.ts'
 import { failoverGuideRegion } from '#web/console/failover-guide-region.ts'
 import { meshHeadline } from '#web/console/mesh-headline.ts'
 import { RUSSIAN } from '#web/console/i18n/messages.ru.ts'
@@ -16,86 +28,105 @@ const CLUSTER: Cluster = {
   servers: [server('main'), server('eu'), server('us')],
   audit: { checked: 0, lost: [], servers: 3 },
 }
-const player = (id: string, at: string, overrides: Partial<DemoPlayer> = {}): DemoPlayer => ({
-  id,
-  userId: id,
-  sessionId: id,
-  startRegion: 'eu',
-  region: at,
-  isLive: true,
-  ...overrides,
-})
+const withRegions = (...regions: ConsoleRegion[]): Cluster => ({ ...CLUSTER, regions })
 const headline = (demo: DemoState | undefined, cluster = CLUSTER) =>
   overviewHeadline(cluster, demo, ENGLISH.summary)
 
 describe("the overview's headline", () => {
-  it('counts the players in each region', () => {
+  it('[CON-2182] counts the players in each region, whether or not the demo added them', () => {
     expect(headline(NO_DEMO)).toBe('3 servers, no players yet.')
-    const players = [player('a', 'eu'), player('b', 'us'), player('c', 'us')]
-    expect(headline({ ...NO_DEMO, players })).toBe('3 players online: 1 in eu, 2 in us.')
+    const cluster = withRegions(region('eu', { players: 1 }), region('us', { players: 2 }))
+    expect(headline(NO_DEMO, cluster)).toBe('3 players online: 1 in eu, 2 in us.')
   })
 
-  const withSessions = (eu: number, us: number): Cluster => ({
-    ...CLUSTER,
-    regions: [region('eu', { sessions: eu }), region('us', { sessions: us })],
-  })
-  const twoInUs = { ...NO_DEMO, players: [player('a', 'us'), player('b', 'us')] }
-
-  it('[CON-47] counts other sessions along with the demo players', () => {
-    expect(headline(twoInUs, withSessions(3, 4))).toBe(
-      '7 sessions: 3 in eu, 4 in us, including 2 demo players.',
+  const twoInUs = (euSessions: number, usSessions: number) =>
+    withRegions(
+      region('eu', { players: 0, sessions: euSessions }),
+      region('us', { players: 2, sessions: usSessions }),
     )
-    expect(headline(twoInUs, withSessions(3, 0))).toBe(
-      '5 sessions: 3 in eu, 2 in us, including 2 demo players.',
-    )
-  })
+  const mapLabels = ({ regions }: Cluster) => Object.fromEntries(sessionsByRegion(regions))
 
-  it('[CON-47] does not count a demo player twice if the regions have not reported its relocation yet', () => {
-    expect(headline(twoInUs, withSessions(1, 1))).toBe('2 players online: 2 in us.')
+  it('[CON-47] counts other sessions along with the players', () => {
+    expect(headline(NO_DEMO, twoInUs(3, 4))).toBe(
+      '2 players online: 2 in us. 5 other sessions have no connected player.',
+    )
+    expect(mapLabels(twoInUs(3, 4))).toEqual({ eu: 3, us: 4 })
+    expect(mapLabels(twoInUs(3, 0))).toEqual({ eu: 3, us: 2 })
   })
 
-  const outage = (sessions: number, ...names: string[]): Cluster => ({
-    ...CLUSTER,
-    regions: names.map((name) =>
-      region(name, { sessions, status: 'unavailable', unavailableSinceMs: 60_000 }),
-    ),
+  it('[CON-47] does not count a player twice if the regions have not reported its relocation yet', () => {
+    expect(headline(NO_DEMO, twoInUs(1, 1))).toBe('2 players online: 2 in us.')
+    expect(mapLabels(twoInUs(1, 1))).toEqual({ eu: 0, us: 2 })
   })
-  const lastRelocation = { from: 'eu', atMs: 59_000 }
 
-  it("follows the failover of the demo's players", () => {
-    const headlineWith = (sessions: number, ...players: DemoPlayer[]) =>
-      headline({ ...NO_DEMO, players: [...players, player('z', 'us')] }, outage(sessions, 'eu'))
-    const [a, b] = [player('a', 'us', { lastRelocation }), player('b', 'us', { lastRelocation })]
-    expect(headlineWith(2, player('a', 'eu'), player('b', 'eu'))).toBe(
-      'eu is unavailable. 2 players are reconnecting.',
-    )
-    expect(headlineWith(1, a, player('b', 'eu'))).toBe(
-      'eu is unavailable. 1 of 2 affected players relocated to region us.',
-    )
-    expect(headlineWith(0, a, { ...b, isLive: false })).toContain('1 of 2')
-    expect(headlineWith(0, a, b)).toBe('eu is unavailable. All 2 affected players relocated to region us.')
-    expect(headlineWith(105, a)).toBe(
-      'eu is unavailable. 1 player relocated to region us. 105 sessions remain in eu.',
-    )
-    expect(headlineWith(0, { ...a, lastRelocation: { from: 'eu', atMs: 1 } })).toBe(
-      'eu is unavailable. No sessions remain in eu.',
-    )
+  const outage = (sessions: number, ...names: string[]) =>
+    withRegions(...names.map((name) => region(name, { sessions, status: 'unavailable' })))
+  /** `players` were connected to eu, `relocated` sessions have moved to us, and `sessions` are still in eu. */
+  const failedEu = (players: number, relocated: number, sessions: number) =>
+    region('eu', {
+      status: 'unavailable',
+      players,
+      relocations: relocated > 0 ? [{ to: 'us', sessions: relocated }] : [],
+      sessions,
+    })
+
+  it.each([
+    ['starts', failedEu(2, 0, 2), 'pending', ' 2 players are reconnecting.'],
+    ['is halfway', failedEu(2, 1, 1), 'pending', ' 1 of 2 affected players relocated to region us.'],
+    ['ends', failedEu(2, 2, 0), 'succeeded', ' All 2 affected players relocated to region us.'],
+    [
+      'leaves sessions without a player',
+      failedEu(1, 1, 105),
+      'succeeded',
+      ' 1 player relocated to region us. 105 sessions remain in eu.',
+    ],
+    ['has a player who has just exited', failedEu(2, 1, 0), 'succeeded', ' 1 player relocated to region us.'],
+    ['has a player who has just joined', failedEu(0, 1, 0), 'succeeded', ' 1 player relocated to region us.'],
+    ['has only sessions without a socket', failedEu(0, 1, 105), 'pending', ' 105 sessions remain in eu.'],
+    ['has nothing to do', failedEu(0, 0, 0), 'neither', ''],
+  ])('[CON-2183] follows a failover that %s, with or without the demo', (_, eu, state, details) => {
+    const cluster = withRegions(eu, region('us'))
+
+    for (const demo of [NO_DEMO, undefined])
+      expect(headline(demo, cluster)).toBe(`eu is unavailable.${details}`)
+    expect(hasFailoverSucceeded(cluster)).toBe(state === 'succeeded')
+    expect(isFailoverPending(cluster)).toBe(state === 'pending')
+  })
+
+  it('[CON-2183] is no success if a session was lost', () => {
+    const cluster = { ...withRegions(failedEu(2, 2, 0)), audit: { checked: 2, lost: ['1'], servers: 2 } }
+    expect(hasFailoverSucceeded(cluster)).toBe(false)
   })
 
   it('does not count a player as relocated if the new region is unavailable too', () => {
-    const demo = { ...NO_DEMO, players: [player('a', 'us', { lastRelocation })] }
-    expect(headline(demo, outage(0, 'eu', 'us'))).toBe('eu and us are unavailable. 1 player is reconnecting.')
+    const cluster = withRegions(
+      failedEu(1, 1, 0),
+      region('us', { status: 'unavailable', players: 1, sessions: 1 }),
+    )
+    expect(headline(NO_DEMO, cluster)).toBe('eu and us are unavailable. 1 player is reconnecting.')
   })
 
   it("[CON-40] ignores the demo's commands, and reports stalled players", () => {
+    const player: DemoPlayer = {
+      id: 'a',
+      userId: 'a',
+      sessionId: 'a',
+      startRegion: 'eu',
+      region: 'eu',
+      isLive: true,
+    }
     const demo = {
       ...NO_DEMO,
       down: ['eu'],
       kill: { region: 'eu', atMs: 1, players: ['a'] },
-      players: [player('a', 'eu')],
+      players: [player],
     }
-    expect(headline(demo)).toBe('1 player online: 1 in eu.')
-    expect(headline({ ...demo, responseTimes: [[0, 5, 1_500]] })).toMatch(/^Some players have been waiting/)
+    const cluster = withRegions(region('eu', { players: 1 }))
+
+    expect(headline(demo, cluster)).toBe('1 player online: 1 in eu.')
+    expect(headline({ ...demo, responseTimes: [[0, 5, 1_500]] }, cluster)).toMatch(
+      /^Some players have been waiting/,
+    )
   })
 
   it('summarizes a cluster without the demo', () => {
@@ -187,9 +218,9 @@ describe("the console's messages", () => {
       longestPauseMs: 360,
     } as const
     expect(ENGLISH.summary.event(relocatedOn)).toBe(
-      'The player from eu reconnected; the longest interruption was 360 ms',
+      'The demo player from eu reconnected; the longest interruption was 360 ms',
     )
-    expect(RUSSIAN.summary.event(relocatedOn)).toMatch(/^Игрок из eu переподключился/)
+    expect(RUSSIAN.summary.event(relocatedOn)).toMatch(/^Демоигрок из eu переподключился/)
     expect(RUSSIAN.summary.event({ atMs: 0, kind: 'playersLeft', players: 1 })).toBe('Отключился 1 игрок')
     expect(RUSSIAN.summary.playersOnline(1, '1 в eu')).toBe('1 игрок онлайн: 1 в eu.')
     expect(RUSSIAN.summary.failover(2, 24, ['us'])).toBe('В us перешли 2 из 24 игроков.')
@@ -212,6 +243,10 @@ describe('the failover guide', () => {
     expect(failoverGuideRegion(CLUSTER)).toBe('eu')
     const atEu: Cluster = { ...CLUSTER, server: { ...CLUSTER.server, region: 'eu', role: 'regional' } }
     expect(failoverGuideRegion(atEu)).toBe('us')
+  })
+
+  it('[CON-2182] prefers the region with the most players', () => {
+    expect(failoverGuideRegion(withRegions(region('eu'), region('us', { players: 1 })))).toBe('us')
   })
 
   it('[CON-6] skips third-party regions', () => {

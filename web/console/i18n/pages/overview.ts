@@ -1,4 +1,4 @@
-import { playersRu } from '../../../../src/status-text/format.ts'
+import { playersRu, pluralize } from '../../../../src/status-text/format.ts'
 
 export interface OverviewMessages {
   readonly tagline: string
@@ -15,6 +15,7 @@ export interface OverviewMessages {
   readonly addPlayers: (players: number) => string
   readonly removePlayers: string
   readonly killRegion: (region: string) => string
+  readonly playersInRegion: (players: number) => string
   readonly restartRegion: (region: string) => string
   readonly failoverTitle: string
   readonly failoverHint: string
@@ -22,10 +23,9 @@ export interface OverviewMessages {
     readonly sessionsLost: string
     readonly connectedPlayers: string
     readonly matchesInPlay: string
-    readonly unacknowledged: string
+    readonly slowSaves: string
     readonly checked: (total: string) => string
     readonly outOf: (total: string) => string
-    readonly sessionsRelocated: string
     readonly longestInterruption: string
     readonly medianResponseTime: string
     readonly sessions: string
@@ -42,7 +42,7 @@ export interface OverviewMessages {
 export const OVERVIEW_EN: OverviewMessages = {
   tagline: 'Gamemesh is a backend for turn-based and party games whose matches outlast any server.',
   cardsHint:
-    'Open the card game in two tabs, and select Quick play in both. Then kill a region, and play on.',
+    'Open the card game, and select Quick play. Then kill the region that the game shows, and play on.',
   playCards: 'Play cards',
   hint: 'Add some players, then kill a region and watch them keep playing.',
   mapHint:
@@ -59,6 +59,7 @@ export const OVERVIEW_EN: OverviewMessages = {
   addPlayers: (players) => `Add ${players} players`,
   removePlayers: 'Remove players',
   killRegion: (region) => `Kill region ${region}`,
+  playersInRegion: (players) => pluralize(players, 'player'),
   restartRegion: (region) => `Restart region ${region}`,
   failoverTitle: 'Test a failover',
   failoverHint:
@@ -68,9 +69,8 @@ export const OVERVIEW_EN: OverviewMessages = {
     connectedPlayers: 'Connected players',
     matchesInPlay: 'Matches in play',
     checked: (total) => `of ${total} checked`,
-    unacknowledged: 'Unacknowledged scores',
+    slowSaves: 'Saves slower than 10 s',
     outOf: (total) => `of ${total}`,
-    sessionsRelocated: 'Sessions relocated',
     longestInterruption: 'Longest interruption',
     medianResponseTime: 'Median response time',
     sessions: 'Active sessions',
@@ -92,7 +92,7 @@ export const OVERVIEW_RU: OverviewMessages = {
   tagline:
     'Gamemesh — бэкенд для пошаговых игр и игр для компании, в котором матч переживает отказ любого сервера.',
   cardsHint:
-    'Откройте игру в двух вкладках и выберите в обеих Quick play. Затем остановите регион и играйте дальше.',
+    'Откройте игру и выберите Quick play. Затем остановите регион, который она показывает, и играйте дальше.',
   playCards: 'Сыграть в карты',
   hint: 'Добавьте игроков, затем остановите регион и убедитесь, что игра продолжается.',
   mapHint:
@@ -109,6 +109,7 @@ export const OVERVIEW_RU: OverviewMessages = {
   addPlayers: (count) => `Добавить ${playersRu(count)}`,
   removePlayers: 'Убрать игроков',
   killRegion: (region) => `Остановить ${region}`,
+  playersInRegion: playersRu,
   restartRegion: (region) => `Запустить ${region}`,
   failoverTitle: 'Проверка отказоустойчивости',
   failoverHint:
@@ -118,9 +119,8 @@ export const OVERVIEW_RU: OverviewMessages = {
     connectedPlayers: 'Игроков онлайн',
     matchesInPlay: 'Идёт матчей',
     checked: (total) => `проверено: ${total}`,
-    unacknowledged: 'Неподтверждённые очки',
+    slowSaves: 'Сохранений дольше 10 с',
     outOf: (total) => `из ${total}`,
-    sessionsRelocated: 'Перенесено сессий',
     longestInterruption: 'Самый долгий перерыв',
     medianResponseTime: 'Медиана времени ответа',
     sessions: 'Активные сессии',
