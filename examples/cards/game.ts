@@ -2,7 +2,8 @@ import type { GameSession } from '@gamemesh/client'
 import { afterAnimations } from './animations.ts'
 import { create, element, elementOf } from './dom.ts'
 import { MAX_NAME_LENGTH, nickname } from './names.ts'
-import { type Cards, startSession } from './player.ts'
+import { type Cards, describeServer, startSession } from './player.ts'
+import { showRegion } from './region.ts'
 import { type Game, nameOf, seating, show, showAway, showError, showMatch, showTable } from './table.ts'
 
 const nameInput = elementOf(HTMLInputElement, 'name')
@@ -101,7 +102,9 @@ function route() {
   const target = location.hash.slice(1)
   if (!target) return showResultOrHome()
   sessionStorage.removeItem('result')
-  show('searching', target === 'quick' ? 'Looking for players…' : 'Finding your seat…')
+  if (target === 'quick')
+    show('searching', 'Looking for players…', 'If no one joins in a few seconds, you play the computer.')
+  else show('searching', 'Finding your seat…')
   const { signal } = (search = new AbortController())
   const fail = (error: Error) => {
     if (signal.aborted) return
@@ -117,7 +120,8 @@ function route() {
 
 async function playOnline() {
   const region = query.get('region')
-  session = await startSession(new URL('.', location.href).href, region ? { region } : {})
+  const server = await describeServer()
+  session = await startSession(new URL('.', location.href).href, server, region ? { region } : {})
   seating.me = session.userId
 
   nameInput.value = sessionStorage['name'] ?? ''
@@ -125,13 +129,7 @@ async function playOnline() {
   nameInput.maxLength = MAX_NAME_LENGTH
   nameInput.onchange = changeName
 
-  const showRegion = () => (element('connection').textContent = `Region: ${session.region}`)
-  session.on('connection', ({ status }) => {
-    document.body.dataset['connection'] = status
-    if (status === 'live') showRegion()
-    else element('connection').textContent = 'Reconnecting…'
-  })
-  session.on('moved', showRegion)
+  showRegion(session, server)
   session.on('ended', () => showError(new Error('The session has ended. Reload the page.')))
   session.on('match', run)
   addEventListener('hashchange', route)

@@ -99,7 +99,9 @@ function chooseMove({ hand, playable }) {
 function onStart(context) {
   /** @type {State} */
   const state = { seats: [], deck: [...CARDS], pile: [], suit: '', turn: '', deadlineMs: 0 }
-  for (const { userId } of context.players) addSeat(state, userId, context)
+  for (const { userId } of context.players) addSeat(state, { userId }, context)
+  // A player who found no opponent plays the computer, whose seat stays open for the next player.
+  if (state.seats.length === 1) addSeat(state, { userId: computerId(1), isOpen: true }, context)
 
   drawInto(state, state.pile, 1, context)
   state.suit = suitOf(state.pile[0])
@@ -114,7 +116,7 @@ function onJoin(state, userId, context) {
   const openSeats = state.seats.filter(({ isOpen }) => isOpen)
   const seat = openSeats.find(({ leftBy }) => leftBy === userId) ?? openSeats[0]
   if (seat) handOver(state, seat, { userId, isOpen: false })
-  else addSeat(state, userId, context)
+  else addSeat(state, { userId }, context)
 
   state.last = { userId, action: 'joined the game' }
   return keepPlaying(state)
@@ -208,23 +210,30 @@ function keepPlaying(state, log = []) {
   }
 }
 
-/** @type {(state: State, userId: string, context: Context) => void} */
-function addSeat(state, userId, context) {
-  const seat = { userId, hand: [], misses: 0 }
+/** @type {(state: State, owner: Omit<Seat, 'hand' | 'misses'>, context: Context) => void} */
+function addSeat(state, owner, context) {
+  const seat = { ...owner, hand: [], misses: 0 }
   drawInto(state, seat.hand, HAND_SIZE, context)
   state.seats.push(seat)
 }
 
 /** @type {(state: State, seat: Seat, log?: Log) => Outcome} */
 function seatComputer(state, seat, log = []) {
-  // No player can have this ID, because a user ID cannot contain a tab.
-  const userId = `\tComputer ${state.seats.indexOf(seat) + 1}`
+  const userId = computerId(state.seats.indexOf(seat))
   handOver(state, seat, { userId, isOpen: true, leftBy: seat.userId })
   if (state.seats.some(({ isOpen }) => !isOpen)) return keepPlaying(state, log)
 
   // Without a result, the match would end as abandoned, and the last player could avoid a loss by leaving.
   const leader = state.seats.reduce((best, other) => (other.hand.length < best.hand.length ? other : best))
   return { state, log, result: { winner: leader.userId } }
+}
+
+/**
+ * No player can have this ID, because a user ID cannot contain a tab.
+ * @param {number} seatIndex
+ */
+function computerId(seatIndex) {
+  return `\tComputer ${seatIndex + 1}`
 }
 
 /**

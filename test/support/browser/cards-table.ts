@@ -31,11 +31,17 @@ export function reduce(state, event, context) {
 }
 `
 
-/** Writes a queue file for a repeatable card game, and returns its path. */
-export function writeCardsQueue(folder: string): string {
+/**
+ * Writes a queue file for a repeatable card game, and returns its path. By default, a player waits for an opponent,
+ * because the computer could otherwise arrive first on a busy machine.
+ */
+export function writeCardsQueue(folder: string, changes: object = { min_players: 2 }): string {
   const { cards } = JSON.parse(readProjectFile('examples/queues.json'))
   writeFileSync(join(folder, 'rules.mjs'), RULES)
-  writeFileSync(join(folder, 'queues.json'), JSON.stringify({ cards: { ...cards, rules: './rules.mjs' } }))
+  writeFileSync(
+    join(folder, 'queues.json'),
+    JSON.stringify({ cards: { ...cards, ...changes, rules: './rules.mjs' } }),
+  )
   return join(folder, 'queues.json')
 }
 

@@ -26,13 +26,14 @@ export interface ConsoleRouterDeps {
   readonly demo?: Demo | undefined
   /** If set, the studio's game takes the place of the console at `/`. */
   readonly gameDir?: string | undefined
+  readonly allowsGuests: boolean
   readonly acceptWebSocket: AcceptWebSocket
   readonly runtime: Runtime
 }
 
 /** Serves the pages that are built from `web/`, and the console's WebSocket. */
 export function consoleRouter(deps: ConsoleRouterDeps, { allow, allowSocket, json }: Middleware): Router {
-  const { consoleFeeds, demo, gameDir, runtime, acceptWebSocket } = deps
+  const { consoleFeeds, demo, gameDir, allowsGuests, runtime, acceptWebSocket } = deps
   const router = createRouter()
 
   const pages = gameDir ? PAGES : { '/': PAGES['/console'], ...PAGES }
@@ -42,6 +43,15 @@ export function consoleRouter(deps: ConsoleRouterDeps, { allow, allowSocket, jso
       .get(logQuietly, (_req, res) => res.sendFile(file, { root: WEB_ROOT, headers: CONSOLE_PAGE_HEADERS }))
       .all(methodNotAllowed)
   router.use('/assets', webAssets())
+
+  // This route is part of the card game's page, and not of the API.
+  router
+    .route('/cards/server')
+    .get(
+      logQuietly,
+      (_req, res) => void res.json({ allows_guests: allowsGuests, has_demo: demo !== undefined }),
+    )
+    .all(methodNotAllowed)
 
   router
     .route(CONSOLE_PATH)

@@ -31,6 +31,12 @@ describe('the console pages', () => {
   )
 })
 
+describe('GET /cards/server', () => {
+  it('[GAME-2186] reports that an ordinary server has neither guests nor a demo', async () => {
+    await get(newMain().app, '/cards/server').expect(200, { allows_guests: false, has_demo: false })
+  })
+})
+
 describe('GET /api/console', () => {
   it('[CON-1] sends the state of the cluster over a WebSocket', async () => {
     const { status, accept } = await upgrade(newMain().app, '/api/console')
