@@ -75,20 +75,26 @@ function runOne({ options: input, from: seed, writes, output }: EpidemicCommand)
   )
   warnOfLatePartitions(options, [report])
   if (!report.converged || output.report === 'none') printNotice(`seed ${seed}: ${outcomeLine(report)}`)
-  if (hasRunOutOfTime(report, options)) printNotice(`the run ${describeTimeLimit(options)}`)
+  const advice = adviseOn(report, options)
+  if (advice !== undefined) printNotice(`the run ${advice}`)
   return status
 }
 
-/** Other runs fail to converge because their gossip dies out, and more time would not help them. */
-function hasRunOutOfTime(
-  { converged, endedMs }: EpidemicReport,
-  { durationMs = DEFAULT_OPTIONS.durationMs }: EpidemicOptions,
-): boolean {
-  return !converged && endedMs >= durationMs
-}
-
-function describeTimeLimit({ durationMs = DEFAULT_OPTIONS.durationMs }: EpidemicOptions): string {
-  return `stopped at the time limit of ${durationMs}ms; to allow more time, raise --duration`
+/** Says why a run did not converge, and which flag to change. The result completes a sentence about the run. */
+function adviseOn(
+  { converged, endedMs, drop, maxHops }: EpidemicReport,
+  { durationMs = DEFAULT_OPTIONS.durationMs, ttl }: EpidemicOptions,
+): string | undefined {
+  if (converged) return undefined
+  if (ttl === 0)
+    return 'could not converge, because a message with 0 hops never leaves its origin; raise --ttl'
+  if (drop === 1) return 'could not converge, because the network loses every message; lower --drop'
+  // The gossip died out, and more time would not help.
+  if (endedMs < durationMs) return undefined
+  const stopped = `stopped at the time limit of ${durationMs}ms`
+  // More time helps only if the remaining nodes are within the hop limit.
+  if (maxHops === ttl) return `${stopped}, and also reached the hop limit; raise --ttl or --duration`
+  return `${stopped}; to allow more time, raise --duration`
 }
 
 /** A run ends when it converges, which often takes only milliseconds. */
@@ -138,7 +144,7 @@ function runToEnd(epidemic: Epidemic): void {
 
 export function runSeed(seed: number, options: EpidemicOptions) {
   const report = runEpidemic({ ...options, seed })
-  return { row: seedRow(report), isOutOfTime: hasRunOutOfTime(report, options) }
+  return { row: seedRow(report), advice: adviseOn(report, options) }
 }
 
 async function runMany({ options, from, seeds, jobs, output }: EpidemicCommand): Promise<number> {
@@ -163,7 +169,7 @@ async function runMany({ options, from, seeds, jobs, output }: EpidemicCommand):
   )
   warnOfLatePartitions(options, rows)
   reportFailedSeeds(failed, rows.length)
-  const outOfTime = results.filter(({ isOutOfTime }) => isOutOfTime).length
-  if (outOfTime > 0) printNotice(`${outOfTime} of them ${describeTimeLimit(options)}`)
+  for (const [advice, runs] of Map.groupBy(results, (result) => result.advice))
+    if (advice !== undefined) printNotice(`${runs.length} of them ${advice}`)
   return status
 }

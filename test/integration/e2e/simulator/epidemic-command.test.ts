@@ -153,9 +153,26 @@ describe('gamemesh sim', () => {
     expect((await gamemeshSim(...slow, '--seeds', '3')).stderr).toContain(`3 of them ${hint}`)
   })
 
+  it.each([
+    ['--ttl 0', 'raise --ttl'],
+    ['--drop 1', 'lower --drop'],
+  ])('[SIMR-2103] does not name --duration with %s, and advises: %s', async (flags, advice) => {
+    for (const seeds of ['1', '2']) {
+      const { stdout, stderr } = await gamemeshSim(...flags.split(' '), '--duration=1s', '--seeds', seeds)
+      expect(stderr.trim().split('; ').at(-1)).toBe(advice)
+      expect(stderr).not.toContain('time limit')
+      expect(stdout).not.toMatch(/\b1 nodes/)
+    }
+  })
+
+  it('[SIMR-2103] also names --ttl if the message reached the hop limit', async () => {
+    const { stderr } = await gamemeshSim('--topology=ring', '--ttl=1', '--duration=1s')
+    expect(stderr).toContain('also reached the hop limit; raise --ttl or --duration')
+  })
+
   it('counts the origin in a run that sends nothing', async () => {
     const { stdout } = await gamemeshSim('--ttl', '0', '--strategy', 'relay-once')
-    expect(stdout).toContain('Round 1: 1 nodes have the message\nNOT CONVERGED: 1 of 10 live nodes')
+    expect(stdout).toContain('from node-0...\nNOT CONVERGED: 1 of 10 live nodes has the message')
   })
 
   it.each([['--drop', '1.5'], ['nothing']])(

@@ -15,7 +15,9 @@ export function formatEpidemic(report: EpidemicReport): string {
 
 /** Formats the distinct final states of the live nodes, for runs with writes. */
 export function formatStates({ states, agree }: FinalStates): string {
-  const lines = states.map(({ state, nodes }) => `  ${nodes} nodes have ${JSON.stringify(state)}`)
+  const lines = states.map(
+    ({ state, nodes }) => `  ${nodes} ${nodes === 1 ? 'node has' : 'nodes have'} ${JSON.stringify(state)}`,
+  )
   return `${[`States: ${agree ? 'identical on all live nodes' : 'different'}`, ...lines].join('\n')}\n`
 }
 
@@ -25,9 +27,11 @@ export function outcomeLine(report: EpidemicReport): string {
 
 export function outcomeDetail(report: EpidemicReport): string {
   const { converged, rounds, convergenceMs, reached, live, endedMs } = report
-  if (converged) return `after ${short(rounds ?? 0)} rounds, ${short(convergenceMs ?? 0, 0)}ms`
+  if (converged)
+    return `after ${short(rounds ?? 0)} ${rounds === 1 ? 'round' : 'rounds'}, ${short(convergenceMs ?? 0, 0)}ms`
   const what = broadcastCount(report) > 1 ? 'all messages' : 'the message'
-  return `${reached} of ${live} live nodes have ${what} after ${short(endedMs, 0)}ms`
+  const nodes = `${reached} of ${live} live ${live === 1 ? 'node' : 'nodes'}`
+  return `${nodes} ${reached === 1 ? 'has' : 'have'} ${what} after ${short(endedMs, 0)}ms`
 }
 
 export function broadcastCount({
@@ -56,7 +60,9 @@ function progress(report: EpidemicReport): string[] {
     count > 1
       ? [`Initiating ${count} broadcasts, the first from ${origin}...`, 'have a message on average']
       : [`Initiating broadcast from ${origin}...`, 'have the message']
-  const lines = roundLines(report).map(({ round, nodes, isLast }) => {
+  // Scripts parse these lines, so they have no singular form. Skip the rounds in which only the origin has the message.
+  const rounds = roundLines(report).filter(({ nodes, isLast }) => nodes !== 1 || (isLast && report.converged))
+  const lines = rounds.map(({ round, nodes, isLast }) => {
     const end = isLast && report.converged ? ' (CONVERGED)' : ''
     return `Round ${round}: ${short(nodes)} nodes ${has}${end}`
   })

@@ -3,6 +3,8 @@ import { compact, csv, grouped, percent, short } from '#src/lab/simulator/report
 import {
   formatEpidemic,
   epidemicCsv,
+  formatStates,
+  outcomeLine,
   roundLines,
 } from '#src/lab/simulator/report/epidemic/epidemic-report.ts'
 import { runEpidemic } from '#src/lab/simulator/epidemic/epidemic.ts'
@@ -87,6 +89,13 @@ describe('the text report', () => {
     expect(text).not.toContain('(CONVERGED)')
     expect(text).toContain('NOT CONVERGED: 7 of 10 live nodes have the message after 120000ms')
     expect(text).toContain('Convergence time: never')
+  })
+
+  it('uses the singular for one node or one round', () => {
+    expect(outcomeLine(changed({ rounds: 1 }))).toContain('after 1 round,')
+    expect(outcomeLine(changed({ converged: false, reached: 0, live: 1 }))).toContain('0 of 1 live node ')
+    const states = [{ state: {}, nodes: 1 }]
+    expect(formatStates({ agree: false, states, nodeStates: report.nodeStates })).toContain('1 node has {}')
   })
 
   it('averages several broadcasts, and compares the prediction with the rounds per broadcast', () => {
