@@ -2,9 +2,11 @@ import { createHash } from 'node:crypto'
 import { SourceMap } from 'node:module'
 
 /** The extensions that an import can omit. */
-export const IMPORT_EXTENSIONS = ['.ts', '.mts', '.js', '.mjs', '.cjs', '.json']
+export const IMPORT_EXTENSIONS = ['.ts', '.mts', '.js', '.mjs', '.cjs', '.tsx', '.jsx', '.json']
 /** Vite's suffix for importing a file as a string. */
 export const RAW_SUFFIX = /\?raw$/
+/** Overrides `"jsx": "preserve"` in a project's tsconfig.json, because no later step would compile the JSX. */
+export const JSX_OPTIONS = { runtime: 'automatic' } as const
 
 /** The global variable to which a bundle assigns the module's exports. */
 export const EXPORTS_NAME = 'gamemeshRules'
@@ -32,6 +34,24 @@ export function rulesDigest(source: string, importedSources: readonly string[] =
   const hash = (content: string) =>
     createHash('sha256').update(content.replaceAll('\r\n', '\n')).digest('hex')
   return hash([hash(source), ...new Set(importedSources.map(hash).sort())].join(' '))
+}
+
+/**
+ * Returns the source of the module that replaces an asset, such as an image or a stylesheet. A file often has both the
+ * rules' constants and the page's pictures, so the import must succeed. But only the page's build knows the asset's
+ * URL, and a made-up one would reach players as a broken image, so any use of the value throws.
+ */
+export function assetPlaceholder(asset: string, importer: string): string {
+  const message =
+    `${importer} imports ${asset}, which only the page can use. ` +
+    'Use an ID instead and let the page look up the file, or add ?raw to import its text'
+  // The stack trace starts at the line that used the value, because the asset has no source to show.
+  return `function fail() {
+      const error = new Error(${JSON.stringify(message)})
+      Error.captureStackTrace(error, fail)
+      throw error
+    }
+    export default new Proxy({}, { get: fail, ownKeys: fail })`
 }
 
 /** Returns a function that keeps only the studio's frames of a stack trace, and names their source files and lines. */

@@ -1,22 +1,47 @@
 // Bundles the rules module that the argument names, and prints the result as JSON.
 import { existsSync, readFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
-import { dirname, isAbsolute, relative } from 'node:path'
+import { dirname, extname, isAbsolute, relative } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { type Plugin, rolldown, type RolldownLog } from 'rolldown'
 import { errorMessage } from '../../base/errors.ts'
 import {
+  assetPlaceholder,
   type BundlerOutput,
   EXPORTS_NAME,
   IMPORT_EXTENSIONS,
+  JSX_OPTIONS,
   RAW_SUFFIX,
   type RulesBundle,
   rulesDigest,
 } from './bundle.ts'
 
+/** The bundler parses these files itself. Any other file is an asset. */
+const SOURCE_EXTENSIONS = [...IMPORT_EXTENSIONS, '.cts', '.txt', '']
+
 const path = process.argv[2] ?? ''
 const folder = dirname(path)
 const files: string[] = []
+
+const assetImporters = new Map<string, string>()
+
+const replaceAssets: Plugin = {
+  name: 'replace-assets',
+  async resolveId(specifier, importer, { kind }) {
+    if (!importer || isBuiltin(specifier) || RAW_SUFFIX.test(specifier)) return null
+
+    // The specifier is not enough, because one such as `swiper/css` has no extension.
+    const resolved = await this.resolve(specifier, importer, { kind })
+    if (resolved && isAbsolute(resolved.id) && !SOURCE_EXTENSIONS.includes(extname(resolved.id)))
+      assetImporters.set(resolved.id, importer)
+    return null
+  },
+  load(id) {
+    const importer = assetImporters.get(id)
+    if (!importer) return null
+    return { code: assetPlaceholder(relative(folder, id), relative(folder, importer)), moduleType: 'js' }
+  },
+}
 
 const listFiles: Plugin = {
   name: 'list-files',
@@ -51,10 +76,11 @@ async function bundle(): Promise<RulesBundle> {
     cwd: folder,
     platform: 'browser',
     resolve: { extensions: IMPORT_EXTENSIONS },
-    plugins: [listFiles, loadRawFiles, rejectNodeModules],
+    // `replaceAssets` comes first, so that a changed image does not change the digest.
+    plugins: [replaceAssets, listFiles, loadRawFiles, rejectNodeModules],
     // Tree shaking would drop a statement whose only effect is to throw.
     treeshake: false,
-    transform: { define: { 'process.env.NODE_ENV': '"production"' } },
+    transform: { jsx: JSX_OPTIONS, define: { 'process.env.NODE_ENV': '"production"' } },
     onLog(_level, log, report) {
       if (log.code === 'UNRESOLVED_IMPORT') report('error', log)
     },

@@ -7,29 +7,44 @@ import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { ResolverFactory } from 'rolldown/experimental'
 import { transformSync } from 'rolldown/utils'
-import { IMPORT_EXTENSIONS, RAW_SUFFIX } from './bundle.ts'
+import { assetPlaceholder, IMPORT_EXTENSIONS, JSX_OPTIONS, RAW_SUFFIX } from './bundle.ts'
 
 const GAMEMESH_FOLDER = pathToFileURL(join(import.meta.dirname, '../../')).href
-const TYPESCRIPT_FILE = /\.(?:m?ts|tsx)$/
+const COMPILED_FILE = /\.(?:m?ts|[jt]sx)$/
+/** Such as Vite's `?raw` and `?url`. */
+const QUERY = /\?.*$/
 
 const resolver = new ResolverFactory({
   tsconfig: 'auto',
   mainFields: ['module', 'main'],
   extensions: IMPORT_EXTENSIONS,
-  extensionAlias: { '.js': ['.js', '.ts'], '.mjs': ['.mjs', '.mts'] },
+  extensionAlias: {
+    '.js': ['.js', '.ts', '.tsx'],
+    '.jsx': ['.jsx', '.ts', '.tsx'],
+    '.mjs': ['.mjs', '.mts'],
+  },
 })
 
-/** Tries Node's resolver first, so that an import that works without these hooks finds the same file. */
+/** Node does not pass a module's importer to `load`. */
+const importerUrls = new Map<string, string | undefined>()
+
 const resolve: ResolveHookSync = (specifier, context, nextResolve) => {
+  const resolved = findModule(specifier, context, nextResolve)
+  importerUrls.set(resolved.url, context.parentURL)
+  return resolved
+}
+
+/** Tries Node's resolver first, so that an import that works without these hooks finds the same file. */
+const findModule: ResolveHookSync = (specifier, context, nextResolve) => {
   try {
     return nextResolve(specifier, context)
   } catch (error) {
     if (!context.parentURL?.startsWith('file:')) throw error
 
     const importer = fileURLToPath(context.parentURL)
-    const { path } = resolver.resolveFileSync(importer, specifier.replace(RAW_SUFFIX, ''))
+    const { path } = resolver.resolveFileSync(importer, specifier.replace(QUERY, ''))
     if (!path) throw error
-    return { url: pathToFileURL(path).href + (RAW_SUFFIX.exec(specifier)?.[0] ?? ''), shortCircuit: true }
+    return { url: pathToFileURL(path).href + (QUERY.exec(specifier)?.[0] ?? ''), shortCircuit: true }
   }
 }
 
@@ -39,8 +54,16 @@ const load: LoadHookSync = (url, context, nextLoad) => {
   const path = fileURLToPath(url)
   if (RAW_SUFFIX.test(url) || path.endsWith('.txt'))
     return asModule(`export default ${JSON.stringify(readFileSync(path, 'utf8'))}`)
-  if (TYPESCRIPT_FILE.test(path)) return asModule(compile(path))
-  return nextLoad(url, path.endsWith('.json') ? { ...context, importAttributes: { type: 'json' } } : context)
+  if (COMPILED_FILE.test(path)) return asModule(compile(path))
+  if (path.endsWith('.json')) return nextLoad(url, { ...context, importAttributes: { type: 'json' } })
+
+  try {
+    return nextLoad(url, context)
+  } catch (error) {
+    const importerUrl = importerUrls.get(url)
+    if (Object(error).code !== 'ERR_UNKNOWN_FILE_EXTENSION' || !importerUrl?.startsWith('file:')) throw error
+    return asModule(assetPlaceholder(path, fileURLToPath(importerUrl)))
+  }
 }
 
 function asModule(source: string): ReturnType<LoadHookSync> {
@@ -48,7 +71,10 @@ function asModule(source: string): ReturnType<LoadHookSync> {
 }
 
 function compile(path: string): string {
-  const { code, map, errors } = transformSync(path, readFileSync(path, 'utf8'), { sourcemap: true })
+  const { code, map, errors } = transformSync(path, readFileSync(path, 'utf8'), {
+    jsx: JSX_OPTIONS,
+    sourcemap: true,
+  })
   if (errors[0]) throw new SyntaxError(errors[0].message)
 
   const sourceMap = Buffer.from(JSON.stringify({ ...map, sources: [pathToFileURL(path).href] }))

@@ -21,6 +21,7 @@ const DIFFERENCES: Partial<Record<ProbeName, string>> = {
   'the locale': 'Time zone and language',
   'a global of the page': 'Globals',
   'a text file': 'Text files',
+  'an image': 'Images and other assets',
   'start()': 'Lobbies',
   'updateLobby()': 'Lobbies',
   'remove()': 'Lobbies',

@@ -1,4 +1,5 @@
 // Each move names one thing that rules can do. The players see its outcome as `seen`.
+import { CARD } from './card'
 import plainText from './words.txt'
 import rawText from './words.txt?raw'
 
@@ -20,6 +21,8 @@ const MOVES = {
   globals: (state) => show(state, typeof fetch),
   plainText: (state) => show(state, plainText),
   rawText: (state) => show(state, rawText),
+  constant: (state) => show(state, CARD.name),
+  image: (state) => show(state, CARD.image),
 
   revealRandom: (_state, { random }) => ({ error: `You would roll ${random()}.` }),
   revealMathRandom: () => ({ error: `You would roll ${Math.random()}.` }),

@@ -27,6 +27,8 @@ export const PROBES = {
   'a global of the page': afterMove('globals'),
   'a text file': afterMove('plainText'),
   'a text file with ?raw': afterMove('rawText'),
+  'a constant beside JSX': afterMove('constant'),
+  'an image': afterMove('image'),
 
   'an illegal move': afterMove('illegal'),
   'an error that reveals random()': afterMove('revealRandom'),

@@ -36,7 +36,7 @@ it('[GAME-872] npm start gives server.ts the variables of .env, unless the envir
   expect(await start('console.log(process.env.MOTD, process.env.SHOP)')).toBe('hello closed')
 })
 
-it('[DEV-980] a test and the rules get the same value from a helper that Node alone cannot load', async () => {
+it('[DEV-980, RULES-2161, RULES-2162] a test and the rules get the same value from a helper that Node alone cannot load', async () => {
   const output = await run('npm test --silent', {
     ...BUNDLER_ONLY_FILES,
     'rules.ts': `import { card } from './lib/card'
@@ -66,6 +66,11 @@ it('[DEV-980] a CommonJS module can still require JSON, and try a package that i
 })
 
 it.each([
+  [
+    'the use of an image',
+    `import { face } from './lib/faces'\nJSON.stringify(face)`,
+    /index\.tsx imports .*smile\.png, which only the page can use.*server\.ts:2/s,
+  ],
   ['a thrown error', `type Unused = 1\n\nthrow new Error('bug')`, /server\.ts:3:7/],
   ['a syntax error', '\nconst card = = 1', /Unexpected token.*server\.ts:2:14/s],
   ['a missing file', `import './missing'`, /Cannot find module .*missing.* imported from .*server\.ts/],
