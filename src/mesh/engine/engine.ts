@@ -178,6 +178,8 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
         return this.#joining.start(input.addresses, nowMs)
       case 'stop-joining':
         return this.#joining.stop(input.addresses)
+      case 'set-routes':
+        return this.#joining.setRoutes(input.addresses, nowMs)
       case 'set':
       case 'delete':
         return this.#writes.write(input, nowMs)

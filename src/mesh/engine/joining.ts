@@ -15,6 +15,7 @@ import { memberRowSize } from '../wire/records.ts'
 import { isLive } from '../membership/member-table.ts'
 import type { EngineDeps } from './deps.ts'
 import type { MembershipExecutor } from './membership-executor.ts'
+import { Routes } from './routes.ts'
 import type { Rumors } from './rumors.ts'
 
 /** The maximum number of seeds contacted concurrently. */
@@ -45,6 +46,7 @@ interface JoiningDeps extends EngineDeps {
 export class Joining {
   readonly #deps: JoiningDeps
   readonly #seeds = new Map<string, Seed>()
+  readonly #routes: Routes
   readonly #names = new DuplicateNames()
   readonly #rejoinMs = new Map<string, number>()
   /**
@@ -55,13 +57,13 @@ export class Joining {
 
   constructor(deps: JoiningDeps) {
     this.#deps = deps
+    this.#routes = new Routes(deps)
   }
 
   // --- outgoing joins
 
   start(addresses: readonly string[], nowMs: number): void {
     const self = this.#deps.membership.table.self.row
-    if (self.status === 'left') return
     for (const address of addresses) {
       if (address === self.address || this.#seeds.has(address) || this.#seeds.size >= MAX_SEEDS) continue
       this.#seeds.set(address, {
@@ -79,9 +81,12 @@ export class Joining {
     for (const address of addresses) this.#seeds.delete(address)
   }
 
+  setRoutes(addresses: readonly string[], nowMs: number): void {
+    this.#routes.set(addresses, nowMs)
+  }
+
   /** Rejoins through a peer that no longer recognizes this node as a member. */
   rejoin(address: string, nowMs: number): void {
-    if (this.#deps.membership.table.self.row.status === 'left') return
     const lastMs = this.#rejoinMs.get(address) ?? Number.NEGATIVE_INFINITY
     if (nowMs - lastMs < REJOIN_PAUSE_MS || this.#rejoinMs.size >= MAX_SEEDS)
       return this.#removeOldRejoins(nowMs)
@@ -92,12 +97,13 @@ export class Joining {
   receiveAccepted(message: JoinAccepted, nowMs: number): void {
     const { membership, executor, outbox } = this.#deps
     const wasPending = this.#seeds.delete(message.seedAddress)
+    this.#routes.recordAccepted(message.seedAddress, message.row.address)
     for (const row of [message.row, ...message.members]) executor.perform(membership.applyClaim(row, nowMs))
+    if (!wasPending) return
     // Stop contacting the seeds that belong to the mesh that this node has just joined.
     for (const address of this.#seeds.keys())
       if (membership.table.byAddress(address)) this.#seeds.delete(address)
-    if (wasPending)
-      outbox.event({ kind: 'join-accepted', address: message.seedAddress, by: message.row.name })
+    outbox.event({ kind: 'join-accepted', address: message.seedAddress, by: message.row.name })
   }
 
   receiveRejected(
@@ -112,6 +118,8 @@ export class Joining {
     // Another node has taken over this node's name, so this node is no longer a member.
     if (code === 'name_taken' && !wasPending && knownGeneration > membership.table.self.row.generation)
       return executor.reportDisplaced({ generation: knownGeneration, address: '' })
+    // A route is retried forever, so reporting each of its rejections would flood the log.
+    if (!wasPending && this.#routes.recordRejected(seedAddress, code)) return
     outbox.event({ kind: 'join-rejected', address: seedAddress || from, code, knownGeneration, detail })
   }
 
@@ -169,12 +177,13 @@ export class Joining {
 
   wake(nowMs: number): void {
     this.#sendDueJoins(nowMs)
+    for (const address of this.#routes.takeDue(nowMs)) this.#send(address)
     for (const decided of this.#names.takeExpired(this.#deps.membership.table, nowMs))
       this.#decideWaiting(decided, nowMs)
   }
 
   nextWakeMs(): number {
-    let next = this.#names.nextMs
+    let next = Math.min(this.#names.nextMs, this.#routes.nextMs)
     for (const { nextMs } of this.#seeds.values()) next = Math.min(next, nextMs)
     return next
   }
@@ -195,6 +204,7 @@ export class Joining {
 
   #send(address: string): void {
     const { config, membership, outbox } = this.#deps
+    if (membership.table.self.row.status === 'left') return
     outbox.send(address, {
       type: 'join',
       cluster: config.cluster,

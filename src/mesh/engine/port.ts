@@ -33,6 +33,8 @@ export type Command =
   /** Joins a mesh through these seeds, retrying with exponential backoff until one accepts. */
   | { readonly kind: 'join'; readonly addresses: readonly string[] }
   | { readonly kind: 'stop-joining'; readonly addresses: readonly string[] }
+  /** Replaces the routes. The node joins through a route again whenever no live member is at that address. */
+  | { readonly kind: 'set-routes'; readonly addresses: readonly string[] }
   | { readonly kind: 'set'; readonly key: string; readonly type: number; readonly bytes: Uint8Array }
   | { readonly kind: 'delete'; readonly key: string }
   /** Reports writes that the caller rejected because the write queue was full. They count as an overload. */

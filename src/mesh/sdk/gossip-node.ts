@@ -113,6 +113,7 @@ export class GossipNode {
       arm,
       startJoining: (addresses) => this.#runner.offer({ kind: 'join', addresses }),
       stopJoining: (addresses) => this.#runner.offer({ kind: 'stop-joining', addresses }),
+      setRoutes: (addresses) => this.#runner.offer({ kind: 'set-routes', addresses }),
       isMember: (address) => this.#runner.liveAddresses().includes(address),
     })
     this.#keys = new SharedKeys({
@@ -164,6 +165,9 @@ export class GossipNode {
   /**
    * Joins a mesh through the given seed addresses. Resolves with the number of seeds that accepted this node. If this
    * node is one of the seeds, it is not counted. Rejects with a `JoinError` if no seed accepts the node.
+   *
+   * After a successful join, the node keeps retrying each of these seeds that is not a live member, so a seed that
+   * restarts becomes a member again. The node remembers its 64 most recent seeds.
    */
   async join(addresses: readonly string[], options: JoinOptions = {}): Promise<number> {
     this.#runner.checkOpen()
@@ -492,7 +496,7 @@ export class GossipNode {
     for (const { name } of old.members()) if (name !== this.name) this.#keys.memberDeparted(name)
     // Besides rejoining the mesh, this first command starts the new engine's timers.
     this.#runner.offer({ kind: 'join', addresses: this.#runner.liveAddresses(old) })
-    this.#joins.retryPending()
+    this.#joins.resume()
     this.#keys.rewrite(localEntries.filter(({ key }) => key !== META_KEY))
     if (Object.keys(this.#metadata).length > 0) this.#publishMetadata()
     this.#listeners.emit({ kind: 'reborn', generation })

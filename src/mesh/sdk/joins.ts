@@ -14,6 +14,11 @@ export interface JoinOptions {
   readonly timeoutMs?: number
   /** Retries indefinitely. The join fails only if every seed rejects this node. */
   readonly keepTrying?: boolean
+  /**
+   * Set to false to forget these seeds when the join ends. Use this if your program discovers its peers by itself, and
+   * their addresses change.
+   */
+  readonly rememberSeeds?: boolean
 }
 
 export interface JoinDeps {
@@ -21,6 +26,8 @@ export interface JoinDeps {
   /** Instructs the engine to contact these seeds until they respond. */
   readonly startJoining: (addresses: readonly string[]) => void
   readonly stopJoining: (addresses: readonly string[]) => void
+  /** Instructs the engine to retry these seeds whenever they are not live members. */
+  readonly setRoutes: (addresses: readonly string[]) => void
   readonly isMember: (address: string) => boolean
 }
 
@@ -31,6 +38,7 @@ type Seed =
 
 interface PendingJoin {
   readonly seeds: Map<string, Seed>
+  readonly rememberSeeds: boolean
   disarm: () => void
   isSettling: boolean
   resolve(contacted: number): void
@@ -54,6 +62,8 @@ const PERMANENT_FAILURES: ReadonlyMap<string, string> = new Map<JoinFailureCode,
 export class Joins {
   readonly #deps: JoinDeps
   readonly #open = new Set<PendingJoin>()
+  /** The seeds of successful joins, most recent first. */
+  #routes: readonly string[] = []
 
   constructor(deps: JoinDeps) {
     this.#deps = deps
@@ -72,9 +82,9 @@ export class Joins {
     // The only seed is this node itself, so there is nothing to join.
     if (others.length === 0) return Promise.resolve(0)
     const { promise, resolve, reject } = Promise.withResolvers<number>()
-    const { timeoutMs = DEFAULT_JOIN_TIMEOUT_MS, keepTrying = false } = options
+    const { timeoutMs = DEFAULT_JOIN_TIMEOUT_MS, keepTrying = false, rememberSeeds = true } = options
     const seeds = new Map(others.map((address): [string, Seed] => [address, { kind: 'pending' }]))
-    const open: PendingJoin = { seeds, disarm: () => {}, isSettling: false, resolve, reject }
+    const open: PendingJoin = { seeds, rememberSeeds, disarm: () => {}, isSettling: false, resolve, reject }
     if (!keepTrying) open.disarm = this.#deps.arm(timeoutMs, () => this.#fail(open))
     this.#open.add(open)
     // Skip malformed addresses, because the engine cannot encode them in a frame.
@@ -83,8 +93,9 @@ export class Joins {
     return promise
   }
 
-  /** Contacts the pending seeds again after the engine has restarted. */
-  retryPending(): void {
+  /** Restores the routes and contacts the pending seeds again after the engine has restarted. */
+  resume(): void {
+    if (this.#routes.length > 0) this.#deps.setRoutes(this.#routes)
     for (const { seeds } of this.#open) {
       const waiting = [...seeds].filter(([, { kind }]) => kind === 'pending' || kind === 'unreachable')
       for (const [address] of waiting) seeds.set(address, { kind: 'pending' })
@@ -134,7 +145,7 @@ export class Joins {
     )
     const isAccepted = seeds.some(([, { kind }]) => kind === 'accepted')
     if (isAccepted) return hasPending ? this.#settle(open) : this.#succeed(open)
-    if (seeds.every(([, { kind }]) => kind === 'self')) return this.#close(open, () => open.resolve(0))
+    if (seeds.every(([, { kind }]) => kind === 'self')) return this.#succeed(open)
     if (seeds.every(([, { kind }]) => kind === 'rejected' || kind === 'self')) this.#fail(open)
   }
 
@@ -154,20 +165,24 @@ export class Joins {
       ([address, { kind }]) => kind === 'accepted' || (kind !== 'rejected' && this.#deps.isMember(address)),
     )
     this.#close(open, () => open.resolve(contacted.length))
+    if (!open.rememberSeeds) return
+    const seeds = [...open.seeds.keys()].filter(isAddress)
+    this.#routes = [...new Set([...seeds, ...this.#routes])].slice(0, MAX_SEEDS)
+    this.#deps.setRoutes(this.#routes)
   }
 
   #fail(open: PendingJoin): void {
     this.#close(open, () => open.reject(new JoinError([...open.seeds].flatMap(toSeedFailure))))
-    // Keep contacting any seeds that another pending join still needs.
-    const others = [...this.#open]
-    const unused = [...open.seeds.keys()].filter((address) => !others.some(({ seeds }) => seeds.has(address)))
-    this.#deps.stopJoining(unused)
   }
 
   #close(open: PendingJoin, settle: () => void): void {
     if (!this.#open.delete(open)) return
     open.disarm()
     settle()
+    // Keep contacting any seeds that another pending join still needs.
+    const others = [...this.#open]
+    const unused = [...open.seeds.keys()].filter((address) => !others.some(({ seeds }) => seeds.has(address)))
+    this.#deps.stopJoining(unused)
   }
 }
 

@@ -31,9 +31,11 @@ export function supervise(world: ClusterWorld, join: (node: SimNode) => void): v
 /** The number of seed nodes. Seed nodes always restart, and every other node knows their addresses. */
 export const SEED_NODES = 2
 
-/** Joins the mesh through the seed nodes and one random node. Any of those nodes may be down. */
-export function joinBySeeds(world: ClusterWorld, random: RandomStream, node: SimNode): void {
+/** Joins the mesh through the seed nodes and one random node, any of which may be down. Returns their addresses. */
+export function joinBySeeds(world: ClusterWorld, random: RandomStream, node: SimNode): string[] {
   const addresses = world.nodes.map(({ address }) => address).filter((address) => address !== node.address)
   const some = sample(random, addresses.slice(SEED_NODES), 1)
-  node.command({ kind: 'join', addresses: [...addresses.slice(0, SEED_NODES), ...some] })
+  const seeds = [...addresses.slice(0, SEED_NODES), ...some]
+  node.command({ kind: 'join', addresses: seeds })
+  return seeds
 }

@@ -76,6 +76,37 @@ describe('gossipers with --delta', () => {
     })
   })
 
+  it('[MESH-2100] restore the players of a first node that has no peers after its clean restart', async () => {
+    const port = await freePorts(2)
+    const args = [
+      '--id=first',
+      `--addr=127.0.0.1:${port}`,
+      `--advertise=localhost:${port}`,
+      ...FAST,
+      '--delta',
+    ]
+    const first = nodes.run(args)
+    // The route differs from the address that the first node advertises.
+    const route = `--peers=127.0.0.1:${port}`
+    const { lines } = await nodes.open([
+      '--id=second',
+      `--addr=localhost:${port + 1}`,
+      route,
+      ...FAST,
+      '--delta',
+    ])
+    await update(port + 1, 'alice', 100)
+    await agreed([port, port + 1], ({ alice }) => alice?.score === 100)
+
+    first.signal('SIGTERM')
+    await first.finished
+    await eventually('the first node has left', () =>
+      lines.some((line) => JSON.parse(line).change === 'left'),
+    )
+    nodes.run(args)
+    await agreed([port, port + 1], ({ alice }) => alice?.score === 100)
+  })
+
   it('[GSP-12] converge, and their idle traffic does not grow with the number of players', async () => {
     const ports = await nodes.openCluster(3, [...FAST, '--delta'])
     const [one = 0] = ports

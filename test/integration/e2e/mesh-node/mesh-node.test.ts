@@ -11,7 +11,7 @@ afterEach(() => mesh.stopAll(), TIMEOUT_MS)
 afterAll(() => mesh.remove())
 
 describe('gamemesh node', () => {
-  it('joins a seed that lists itself in its routes, and both nodes see each other', async () => {
+  it('[MESH-2100] joins a seed that lists itself in its routes, and finds it again after a clean restart', async () => {
     const port = await freePorts(2)
     const [one, two] = [`localhost:${port}`, `localhost:${port + 1}`]
     const seedArgs = ['node', '-mode=seed', '-name=test1', '-clusterNetwork=LOCAL', `-nodeAddr=${one}`]
@@ -27,6 +27,14 @@ describe('gamemesh node', () => {
     })
     expect(seed.written().stdout).toBe('Node joined: test2\n')
     expect(seed.written().stderr).not.toContain('seed node has responded')
+
+    await node.cli('set', 'feature_x_enabled', 'true')
+    seed.signal('SIGTERM')
+    await seed.finished
+    await node.waitForMember('test1', 'left')
+    const restarted = await mesh.start('test1', one, [...seedArgs, `-routes=${one}`])
+    await restarted.has('feature_x_enabled', true)
+    await node.waitForMember('test1', 'alive')
   })
 
   it('exits with status 1 and a one-line error if the port is in use', async () => {

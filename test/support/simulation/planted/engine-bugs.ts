@@ -58,6 +58,14 @@ function rewriteEffect(
   return message === decoded.message ? effect : { ...effect, bytes: encodeFrame(message, NEWEST_VERSION) }
 }
 
+function ignoreInputs(kind: Input['kind']): EngineSabotage {
+  const step = (engine: Engine): Engine['step'] => {
+    const realStep = engine.step.bind(engine)
+    return (nowMs, input) => (input.kind === kind ? [] : realStep(nowMs, input))
+  }
+  return { step }
+}
+
 function repeatEvents(kind: MeshEvent['kind']): EngineSabotage {
   const step = (engine: Engine): Engine['step'] => {
     const realStep = engine.step.bind(engine)
@@ -76,6 +84,11 @@ export const PLANTED_ENGINE_BUGS: readonly EngineBug[] = [
     rule: 'every node sees exactly the live members',
     runsInCi: true,
     plant: () => onMessages({ read: withoutSelfAccusation }),
+  },
+  {
+    name: 'a node does not retry its routes',
+    rule: 'every node sees exactly the live members',
+    plant: () => ignoreInputs('set-routes'),
   },
   {
     name: 'a delta has a gap',

@@ -1,4 +1,5 @@
-import { describe, expect, it } from '@jest/globals'
+import { setImmediate as tick } from 'node:timers/promises'
+import { describe, expect, it, jest } from '@jest/globals'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { createNode } from '#src/mesh/sdk/create-node.ts'
 import type { QueryHandler } from '#src/mesh/sdk/queries.ts'
@@ -96,8 +97,25 @@ describe('the mesh node of a server', () => {
     const peer = await createNode(options, { transport: hub.transport(PEER.address), timers })
     peer.respond('views', view)
     await peer.join([ADDRESS])
-    return { mesh, clock }
+    return { mesh, clock, hub, peer }
   }
+
+  it('[MESH-2101] does not retry the address of a server that has left', async () => {
+    const { mesh, clock, hub, peer } = await openWithPeer(() => ({}))
+    const play = async (ms: number) => {
+      for (let playedMs = 0; playedMs < ms; playedMs += 500) {
+        clock.play(500)
+        await tick()
+      }
+    }
+    await mesh.join([PEER.address])
+    await Promise.all([peer.close({ leave: true }), play(5_000)])
+
+    const onFrame = jest.fn()
+    await hub.transport(PEER.address).listen({ onFrame, onUnreachable() {}, onFault() {}, onError() {} })
+    await play(60_000)
+    expect(onFrame).not.toHaveBeenCalled()
+  })
 
   it('[CON-7] treats a malformed view from a member as no response', async () => {
     const { mesh } = await openWithPeer(() => null)

@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import { MAX_SEEDS } from '#src/mesh/engine/joining.ts'
 import { JoinError } from '#src/mesh/sdk/errors.ts'
 import { type JoinOptions, Joins, MAX_OPEN_JOINS, SETTLE_MS } from '#src/mesh/sdk/joins.ts'
 import { ManualTimers } from './manual-timers.ts'
@@ -9,16 +10,18 @@ function world() {
   const timers = new ManualTimers()
   const contacted: Array<readonly string[]> = []
   const stopped: string[] = []
+  const routes: Array<readonly string[]> = []
   const members = new Set<string>()
   const joins = new Joins({
     arm: timers.arm,
     startJoining: (addresses) => contacted.push(addresses),
     stopJoining: (addresses) => stopped.push(...addresses),
+    setRoutes: (addresses) => routes.push(addresses),
     isMember: (address) => members.has(address),
   })
   const join = (addresses: readonly string[], options: JoinOptions = {}) =>
     joins.join(addresses, SELF, options)
-  return { timers, contacted, stopped, members, joins, join }
+  return { timers, contacted, stopped, routes, members, joins, join }
 }
 
 describe('a join', () => {
@@ -123,11 +126,42 @@ describe('a join', () => {
     const joined = join(['a:1', 'b:1', 'c:1'], { keepTrying: true })
     joins.rejected('b:1', 'bad_address', '')
     joins.unreachable('c:1', 'ETIMEDOUT')
-    joins.retryPending()
+    joins.resume()
     expect(contacted.at(-1)).toEqual(['a:1', 'c:1'])
     joins.accepted('a:1')
     joins.accepted('c:1')
     expect(await joined).toBe(2)
+  })
+
+  it('[MESH-2100] turns all of its valid seeds into routes when it succeeds, and restores them after a restart', async () => {
+    const { join, joins, routes, stopped, timers } = world()
+    const joined = join(['a:1', 'down:1', 'a b:1', SELF])
+    joins.accepted('a:1')
+    timers.fireAll()
+    await joined
+    expect(stopped).toContain('down:1')
+    expect(routes.splice(0)).toEqual([['a:1', 'down:1']])
+    joins.resume()
+    expect(routes).toEqual([['a:1', 'down:1']])
+  })
+
+  it('[MESH-2101] adds no routes if it fails or does not remember its seeds', async () => {
+    const { join, joins, routes, timers } = world()
+    const results = Promise.allSettled([join(['a:1']), join(['b:1'], { rememberSeeds: false })])
+    joins.accepted('b:1')
+    timers.fireAll()
+    expect(await results).toMatchObject([{ status: 'rejected' }, { value: 1 }])
+    expect(routes).toEqual([])
+  })
+
+  it('[MESH-2101] keeps only the most recent routes', () => {
+    const { join, joins, routes } = world()
+    const addresses = Array.from({ length: MAX_SEEDS + 1 }, (_, index) => `a:${index + 1}`)
+    for (const address of addresses) {
+      void join([address])
+      joins.accepted(address)
+    }
+    expect(routes.at(-1)).toEqual(addresses.slice(1).toReversed())
   })
 
   it('[SDK-20] fails when the node closes or too many joins are pending', async () => {

@@ -65,6 +65,7 @@ export class ChaosFaults {
       'slow node': () => this.#slow(),
       'restart with stale generation': () => this.#restartWithoutGeneration(),
       'duplicate name': () => this.#startDuplicateName(),
+      'clean restart of seeds': () => this.#restartSeeds(),
     }
     for (const kind of deps.plan.extras) this.#kinds.push(extras[kind])
   }
@@ -79,7 +80,10 @@ export class ChaosFaults {
   }
 
   join(node: SimNode): void {
-    joinBySeeds(this.#world, this.#random, node)
+    const addresses = joinBySeeds(this.#world, this.#random, node)
+    // The other plans cover a mesh whose nodes forget their seeds, as the backend's nodes do.
+    if (this.#deps.plan.extras.includes('clean restart of seeds'))
+      node.command({ kind: 'set-routes', addresses })
   }
 
   #crash(): void {
@@ -102,11 +106,35 @@ export class ChaosFaults {
     const node = this.#pick()
     if (!node?.isAlive || node.isStalled) return
     this.#world.injectedFaults.add('leave')
+    this.#stopCleanly(node, () => this.#rejoin(node))
+  }
+
+  /**
+   * Stops the first seed node or all of them cleanly. Each one restarts with routes only to the seed nodes before it,
+   * so the other members must find it.
+   */
+  #restartSeeds(): void {
+    const seeds = this.#world.nodes.slice(0, 1 + integerBelow(this.#random, SEED_NODES))
+    if (seeds.some((node) => !node.isAlive || node.isStalled)) return
+    this.#world.injectedFaults.add('clean restart of seeds')
+    for (const [index, node] of seeds.entries()) {
+      const addresses = seeds.slice(0, index).map(({ address }) => address)
+      const start = () => {
+        const restarted = this.#world.start(node.name, node.address)
+        if (addresses.length === 0) return
+        restarted.command({ kind: 'join', addresses })
+        restarted.command({ kind: 'set-routes', addresses })
+      }
+      this.#stopCleanly(node, () => this.#afterDowntime(node, start))
+    }
+  }
+
+  #stopCleanly(node: SimNode, onStopped: () => void): void {
     node.command({ kind: 'leave' })
     this.#world.scheduler.after(LEAVING_MS * this.#pace, () => {
       if (!node.isAlive) return
       node.kill()
-      this.#rejoin(node)
+      onStopped()
     })
   }
 
@@ -180,12 +208,17 @@ export class ChaosFaults {
   #rejoin(node: SimNode): void {
     const isSeed = this.#world.nodes.indexOf(node) < SEED_NODES
     if (!isSeed && this.#random.next() < PERMANENT_STOP_SHARE) return
-    this.#undoAfter(this.#random.next() * MAX_DOWN_MS, () => this.#startAgain(node))
+    this.#afterDowntime(node, () => this.#startAgain(node))
+  }
+
+  #afterDowntime(node: SimNode, start: () => void): void {
+    this.#undoAfter(this.#random.next() * MAX_DOWN_MS, () => {
+      // Another fault may have restarted this node already.
+      if (this.#world.nodes.includes(node)) start()
+    })
   }
 
   #startAgain(node: SimNode): void {
-    // Another fault has already restarted this node.
-    if (!this.#world.nodes.includes(node)) return
     this.join(this.#world.start(node.name, node.address))
   }
 

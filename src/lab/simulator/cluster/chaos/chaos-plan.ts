@@ -28,7 +28,12 @@ export interface ChaosPlan {
 }
 
 /** Optional faults. Only some plans include them. */
-export const EXTRA_FAULTS = ['slow node', 'restart with stale generation', 'duplicate name'] as const
+export const EXTRA_FAULTS = [
+  'slow node',
+  'restart with stale generation',
+  'duplicate name',
+  'clean restart of seeds',
+] as const
 export type ExtraFault = (typeof EXTRA_FAULTS)[number]
 
 const MIN_NODES = 3

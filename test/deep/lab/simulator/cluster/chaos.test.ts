@@ -30,7 +30,7 @@ const FOUND_BY_CAMPAIGN: ReadonlyArray<readonly [seed: number, what: string]> = 
 ]
 
 describe('meshes under random faults', () => {
-  it('[CLU-31] recover with other presets, more nodes, clock drift, slow nodes, duplicate names and lost generations', () => {
+  it('[CLU-31] recover with other presets, more nodes, clock drift, slow nodes, duplicate names, lost generations and clean restarts of seeds', () => {
     let missing = MESH_FAULT_KINDS
     for (let seed = FIRST_SEED; seed <= LAST_SEED && missing.length > 0; seed++) {
       const { violations, faults } = runMeshSeed(seed)

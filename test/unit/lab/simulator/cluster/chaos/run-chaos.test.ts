@@ -17,6 +17,16 @@ describe('meshes under random faults', () => {
     }
   })
 
+  it('[MESH-2100] recover from clean restarts of their seed nodes', () => {
+    let restarts = 0
+    for (let seed = FIRST_SEED; restarts < 10; seed++) {
+      const plan = { ...drawChaosPlan(seed), nodes: 4, extras: ['clean restart of seeds'] as const }
+      const { violations, faults } = runChaos(seed, { plan })
+      expect({ seed, violations }).toEqual({ seed, violations: [] })
+      restarts += faults['clean restart of seeds'] ?? 0
+    }
+  })
+
   it('must produce the same trace when a seed runs twice', async () => {
     expect(await checkMeshSeed(FIRST_SEED, { twice: true })).toMatchObject({ violations: [] })
     let seed = FIRST_SEED
