@@ -35,14 +35,18 @@ export function applyDiff(path: string, diff: string): void {
 
 /**
  * Copies the starter, and applies each of a guide's code blocks that names a file.
- * The project imports the built packages.
+ * With a `heading`, it applies only that section. The project imports the built packages.
  */
-export function followGuide(guide: string): Disposable & { readonly folder: string } {
+export function followGuide(guide: string, heading?: string): Disposable & { readonly folder: string } {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'gamemesh-guide-')))
   cpSync(join(ROOT, 'template'), folder, { recursive: true })
   linkPackages(join(folder, 'node_modules'))
 
-  const blocks = readFileSync(join(ROOT, guide), 'utf8').matchAll(/^```(\w+) title="(.+?)"\n(.*?)\n```$/gms)
+  const page = readFileSync(join(ROOT, guide), 'utf8')
+  const text = heading ? page.split(/^## /m).find((section) => section.startsWith(`${heading}\n`)) : page
+  if (!text) throw new Error(`${guide} has no section "${heading}"`)
+
+  const blocks = text.matchAll(/^```(\w+) title="(.+?)"\n(.*?)\n```$/gms)
   for (const [, language, name = '', code = ''] of blocks) {
     if (language === 'diff') applyDiff(join(folder, name), code)
     else writeFileSync(join(folder, name), code)

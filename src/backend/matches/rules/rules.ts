@@ -168,6 +168,7 @@ export type RulesOutcome<
       /**
        * The user IDs of the members to remove.
        * They cause no `leave` event, and cannot return unless the queue has `rejoin`.
+       * They get no later view and no result, so to eliminate a player, mark them in the state instead.
        */
       readonly remove?: readonly string[] | undefined
       /** What happened, for animations and replays. One event can log 4 KiB, and a match 1 MiB. */

@@ -24,8 +24,8 @@ export function useProjects(): (source: string, queue?: object) => string {
   }
 }
 
-/** Runs the `server.ts` of a copy of the starter, and lets a guest start a lobby of the queue `duel` alone. */
-export async function playAlone(folder: string, settings: Settings = {}) {
+/** Runs the `server.ts` of a copy of the starter, and starts a guest's session. */
+export async function joinAsGuest(folder: string, settings: Settings = {}) {
   await using stack = new AsyncDisposableStack()
   const defaults = { MATCH_QUEUES: join(folder, 'queues.json'), GAME_DIR: '', PLAYER_KEY: randomUUID() }
   const cluster = stack.use(new ProcessCluster(defaults, { script: join(folder, 'server.ts') }))
@@ -34,6 +34,13 @@ export async function playAlone(folder: string, settings: Settings = {}) {
   const { userId, token } = await loginAsGuest(server.url)
   const client = await connect(server.url, { token })
   const session = stack.adopt(await client.start(userId), (held) => held.disconnect())
+  return Object.assign(stack.move(), { server, session, userId })
+}
+
+/** Also lets that guest start a lobby of the queue `duel` alone. */
+export async function playAlone(folder: string, settings: Settings = {}) {
+  await using stack = new AsyncDisposableStack()
+  const { server, session } = stack.use(await joinAsGuest(folder, settings))
   const match = await session.createLobby('duel')
   await match.start()
   return Object.assign(stack.move(), { server, match })

@@ -10,9 +10,9 @@ import { bundleRules } from '#src/backend/rules-vm/bundle-rules.ts'
 import { startMatch } from '#src/testing/index.ts'
 import { callCli } from '#support/cli.ts'
 import { eventually } from '#support/eventually.ts'
-import { followGuide } from '#support/guide-project.ts'
+import { applyDiff, followGuide } from '#support/guide-project.ts'
 import { readProjectFile } from '#support/project-files.ts'
-import { playAlone, useProjects } from './project.ts'
+import { joinAsGuest, playAlone, useProjects } from './project.ts'
 
 const ROOT = join(import.meta.dirname, '../../../..')
 const PAGE = readFileSync(join(ROOT, 'docs/build/recipes.md'), 'utf8')
@@ -32,6 +32,10 @@ const [
   REACTIONS = '',
   DICTIONARY = '',
   TABLE = '',
+  FIRST_PLAYER = '',
+  ELIMINATION = '',
+  PAUSE = '',
+  STORED_DECK = '',
 ] = codeBlocks('ts')
 const [PHASES = ''] = codeBlocks('ts', readFileSync(join(ROOT, 'docs/start/boardgame-io.md'), 'utf8'))
 const SECOND_DEPLOY = FIRST_DEPLOY.replace('STARTS_IN_NEW_FORMAT = false', 'STARTS_IN_NEW_FORMAT = true')
@@ -127,7 +131,7 @@ describe('a call to a service', () => {
     )
     await once(dictionary.listen(0, '127.0.0.1'), 'listening')
 
-    using project = followGuide('docs/build/recipes.md')
+    using project = followGuide('docs/build/recipes.md', 'Call a service')
     // On a busy machine, the fallback could otherwise come before the answer.
     const rules = writeProject(WORDS.replace('10_000', '600_000'))
     await using game = await playAlone(project.folder, {
@@ -398,5 +402,140 @@ describe('an open table', () => {
       match.advance(15_000)
     }
     expect(() => match.join('bob')).toThrow('no chips')
+  })
+})
+
+describe('a random first player', () => {
+  it('[RULES-810] can be any player, and nobody else can move first', async () => {
+    const [rules, players] = [writeProject(FIRST_PLAYER), ['ann', 'bob', 'cat']]
+    const firstPlayers = new Set<string>()
+
+    for (let seed = 1; seed <= 12; seed++) {
+      const match = await startMatch(rules, { players, seed })
+      const first = players[Object(match.state).turn] ?? ''
+      for (const other of players.filter((userId) => userId !== first))
+        expect(() => match.move(other, 'roll')).toThrow('not your turn')
+      match.move(first, 'roll')
+      firstPlayers.add(first)
+    }
+    expect(firstPlayers).toEqual(new Set(players))
+  })
+})
+
+describe('an eliminated player', () => {
+  it('[RULES-810] cannot move, but stays seated and sees the game to its end', async () => {
+    const match = await start(ELIMINATION, 'ann', 'bob', 'cat')
+    match.advance(30_000)
+    expect(() => match.move('ann', 'roll')).toThrow('You are out')
+    expect(match.turn).toEqual(['bob'])
+
+    while (!match.endReason) match.move(match.turn[0] ?? '', 'roll')
+    const { winner } = Object(match.result)
+    expect(match.view('ann')).toEqual({ active: [winner], eliminated: ['ann', expect.any(String)] })
+    expect(match.players).toHaveLength(3)
+  })
+
+  it('[RULES-810] is listed once, and a departure does not restart the current turn', async () => {
+    const match = await start(ELIMINATION, 'ann', 'bob', 'cat', 'dan')
+    match.advance(59_000)
+    match.leave('ann')
+    match.leave('cat')
+    match.advance(1_000)
+    expect([match.state, match.result]).toMatchObject([
+      { eliminated: ['ann', 'cat', 'bob'] },
+      { winner: 'dan' },
+    ])
+  })
+})
+
+describe('a pause', () => {
+  it('[RULES-810] blocks moves until its player resumes, and keeps the rest of the turn', async () => {
+    const match = await start(PAUSE, 'ann', 'bob')
+    match.advance(10_000)
+    match.move('bob', 'pause')
+    match.advance(100_000)
+    for (const move of [1, 'resume', 'pause']) expect(() => match.move('ann', move)).toThrow('is paused')
+
+    match.move('bob', 'resume')
+    expect(match.timerAtMs).toBe(match.nowMs + 20_000)
+    while (!match.endReason) match.move(Object(match.state).turn, 2)
+    expect(match.result).toEqual({ loser: 'bob' })
+  })
+
+  it('[RULES-810] ends by itself, and cannot be repeated to stall', async () => {
+    const match = await start(PAUSE, 'ann', 'bob')
+    for (const _ of [1, 2]) {
+      match.move('ann', 'pause')
+      match.advance(120_000)
+    }
+    expect(() => match.move('ann', 'pause')).toThrow('no pauses left')
+
+    match.advance(30_000)
+    expect(match.result).toEqual({ loser: 'ann' })
+  })
+
+  it('[RULES-810] leaves the opponent time to move after a sudden resume', async () => {
+    const match = await start(PAUSE, 'ann', 'bob')
+    match.advance(29_000)
+    match.move('bob', 'pause')
+    match.move('bob', 'resume')
+    expect(match.timerAtMs).toBe(match.nowMs + 5_000)
+  })
+})
+
+describe('a deck from a database', () => {
+  const cardsOf = (name: string) => Array.from({ length: 30 }, (_, index) => `${name}-card-${index}`)
+  const deckOf = (userId: string) => ({ userId, cards: cardsOf(userId) })
+
+  /** Runs the recipe's server, whose database gives each user one deck, with the ID `<user ID>/1`. */
+  async function serveDecks(serverDiff?: string) {
+    await using stack = new AsyncDisposableStack()
+    const { folder } = stack.use(followGuide('docs/build/recipes.md', 'Load a deck from your database'))
+    writeFileSync(
+      join(folder, 'database.ts'),
+      `export const findCards = async (userId, deckId) =>
+        deckId === userId + '/1' ? ${JSON.stringify(cardsOf('fire'))} : []`,
+    )
+    if (serverDiff) applyDiff(join(folder, 'server.ts'), serverDiff)
+
+    // On a busy machine, the timer could otherwise come before the answer.
+    const rules = writeProject(STORED_DECK.replace('60_000', '600_000'))
+    const MATCH_QUEUES = { duel: { teams: 1, team_size: 1, rules } }
+    const { server, session, userId } = stack.use(await joinAsGuest(folder, { MATCH_QUEUES }))
+    return Object.assign(stack.move(), { server, session, deckId: `${userId}/1` })
+  }
+
+  it('[RULES-810] is loaded by a real server, but only for its owner', async () => {
+    await using game = await serveDecks()
+    for (const data of [{ deckId: 'bob/1' }, { deckId: [game.deckId] }, null])
+      await expect(game.session.createLobby('duel', { data })).rejects.toMatchObject({ code: 'rejected' })
+
+    const match = await game.session.createLobby('duel', { data: { deckId: game.deckId } })
+    await match.start()
+    await eventually('the deck has loaded', () => Object(match.state).isLoading === false)
+    expect(match.state).toMatchObject({ cards: cardsOf('fire') })
+  })
+
+  it('[RULES-810] delays the first move until it has loaded, and is shown only to its owner', async () => {
+    const match = await start(STORED_DECK, 'ann', 'bob')
+    expect(() => match.move('ann', 'discard')).toThrow('still loading')
+    for (const answer of [null, [deckOf('ann'), null]]) expect(() => match.answer(answer)).toThrow('one deck')
+
+    match.answer([deckOf('ann'), deckOf('bob')])
+    match.advance(60_000)
+    match.move('ann', 'discard')
+    expect(match.view('ann')).toEqual({ isLoading: false, cards: cardsOf('ann').slice(0, -1) })
+  })
+
+  it('[RULES-810] loses the match if its owner has deleted it meanwhile', async () => {
+    const match = await start(STORED_DECK, 'ann', 'bob')
+    match.answer([deckOf('ann'), { userId: 'bob', cards: [] }])
+    expect(match.result).toEqual({ losers: ['bob'] })
+  })
+
+  it('[RULES-810] cancels the match if the task keeps failing', async () => {
+    const match = await start(STORED_DECK, 'ann', 'bob')
+    match.advance(60_000)
+    expect([match.result, match.task]).toEqual([{ canceled: expect.any(String) }, undefined])
   })
 })

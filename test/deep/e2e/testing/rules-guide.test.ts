@@ -11,15 +11,19 @@ const { folder } = project
 afterAll(() => project[Symbol.dispose]())
 
 const blocks = readProjectFile('docs/build/testing-rules.md').matchAll(/^```js\b.*?\n(.*?)^```/gms)
-const [tests = '', moves = ''] = [...blocks].map(([, code]) => code)
+const [tests = '', diceTests = '', moves = ''] = [...blocks].map(([, code]) => code)
 writeFileSync(join(folder, 'rules.test.js'), tests)
+writeFileSync(join(folder, 'dice.test.js'), diceTests)
 appendFileSync(join(folder, 'rules.js'), `\n${moves}`)
 
-it("[DOC-1080] the testing guide's tests pass with the rules guide's game", () => {
+it("[DOC-1080, DOC-2163] the testing guide's tests pass with the rules guide's game", () => {
   expect(
-    spawnSync(process.execPath, ['--test', 'rules.test.js'], { cwd: folder, encoding: 'utf8' }),
+    spawnSync(process.execPath, ['--test', 'rules.test.js', 'dice.test.js'], {
+      cwd: folder,
+      encoding: 'utf8',
+    }),
   ).toMatchObject({
-    stdout: expect.stringContaining('sees only their own hand'),
+    stdout: expect.stringMatching(/replaced by the next roll.*sees only their own hand/s),
     status: 0,
   })
 })
