@@ -3,13 +3,13 @@ import { parseWithEscapedKeys } from '../base/exact-json.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { RequestContext } from '../base/request-context.ts'
 import { runGuarded, within } from '../base/runtime-port.ts'
-import { isClientError } from '../platform/http/problems.ts'
+import { isClientError, RequestRejectedError } from '../platform/http/problems.ts'
 import type { EndReason } from './matches/match.ts'
 import type { WebhookClient } from './matches/ports.ts'
 import type { OnTask } from './matches/tasks/on-task.ts'
-import { MAX_SKILL, MAX_TICKET_DATA_BYTES, type Queue, type Queues } from './matchmaking/queue.ts'
+import type { Queue, Queues } from './matchmaking/queue.ts'
 import type { TicketGuard } from './matchmaking/ticket-service.ts'
-import { profileValue } from './schemas/match-requests.ts'
+import { ticketChanges } from './schemas/match-requests.ts'
 import type { SessionListener } from './sessions/session-events.ts'
 import type { StartGuard } from './sessions/session-service.ts'
 import type { Session } from './sessions/session.ts'
@@ -45,7 +45,7 @@ export interface StartAttempt {
 /**
  * Runs before every ticket is created, including retries and the tickets that your backend creates. It can reject the
  * request as `BeforeStart` does, or return the `skill`, `data` and `profile` that the ticket gets instead
- * of the caller's.
+ * of the caller's. If one of them is invalid, the request fails with `invalid_request`.
  */
 export type BeforeTicket = (ticket: TicketAttempt) => TicketChanges | void | Promise<TicketChanges | void>
 
@@ -150,39 +150,42 @@ export function guardStarts(beforeStart: BeforeStart, region: string): StartGuar
 }
 
 export function guardTickets(beforeTicket: BeforeTicket): TicketGuard {
-  return (userId, request, context) =>
-    runHook('beforeTicket', context, async (signal) => {
-      const { queue, pool, lobby } = request
-      const attempt = {
-        userId,
-        queue,
-        pool,
-        lobby,
-        skill: request.skill,
-        data: JSON.parse(request.dataJson ?? 'null'),
-        profile: parseWithEscapedKeys(request.profileJson ?? 'null'),
-        signal,
-      }
-      const { skill = request.skill, data, profile } = (await beforeTicket(attempt)) ?? {}
-      const dataJson = data === undefined ? request.dataJson : JSON.stringify(data)
-      if (!Number.isInteger(skill) || skill < 0 || skill > MAX_SKILL)
-        throw new RangeError(`the returned skill must be an integer from 0 to ${MAX_SKILL}`)
-      if (Buffer.byteLength(dataJson ?? '') > MAX_TICKET_DATA_BYTES)
-        throw new RangeError(`the returned data must be at most ${MAX_TICKET_DATA_BYTES} bytes of JSON`)
-      return {
-        ...request,
-        skill,
-        dataJson,
-        ...(profile !== undefined && { profileJson: serializeProfile(profile), isProfileLocked: true }),
-      }
-    })
-}
+  return async (userId, request, context) => {
+    const { queue, pool, lobby } = request
+    const attempt = {
+      userId,
+      queue,
+      pool,
+      lobby,
+      skill: request.skill,
+      data: JSON.parse(request.dataJson ?? 'null'),
+      profile: parseWithEscapedKeys(request.profileJson ?? 'null'),
+    }
+    const changes = await runHook('beforeTicket', context, async (signal) =>
+      beforeTicket({ ...attempt, signal }),
+    )
 
-/** A hook often returns a name that a player chose, so it gets the same checks as a request. */
-function serializeProfile(profile: unknown): string {
-  const parsed = profileValue.safeParse(profile)
-  if (!parsed.success) throw new RangeError(`the returned profile ${parsed.error.issues[0]?.message}`)
-  return parsed.data
+    const parsed = ticketChanges.safeParse({
+      skill: changes?.skill,
+      data: changes?.data,
+      profile: changes?.profile,
+    })
+    if (!parsed.success) {
+      const reasons = parsed.error.issues.map(({ path, message }) => `${path.join('.')} ${message}`)
+      const message = `The beforeTicket hook returned an invalid ticket: ${reasons.join('; ')}.`
+      logFailure(context.log, 'beforeTicket', message)
+      // Clients retry `hook_failed`, like other 5xx responses, but the hook would return the same value again.
+      throw new RequestRejectedError('invalid_request', message)
+    }
+
+    const { skill = request.skill, data = request.dataJson, profile } = parsed.data
+    return {
+      ...request,
+      skill,
+      dataJson: data,
+      ...(profile !== undefined && { profileJson: profile, isProfileLocked: true }),
+    }
+  }
 }
 
 /** Runs a hook within the request's deadline. If the hook fails or times out, the request fails. */

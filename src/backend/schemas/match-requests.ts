@@ -25,11 +25,25 @@ const name = boundedString(MAX_NAME_LENGTH).refine(
   'must not contain lone surrogates',
 )
 
+/** A value from a hook can be a function, or contain a BigInt or a cycle. */
+function tryStringify(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value)
+  } catch {
+    return undefined
+  }
+}
+
 /** Serializes the value, so that a request does not hold parsed JSON while it waits for the store. */
 const jsonValue = z
   .unknown()
   .refine((value) => value !== undefined, { error: 'is required', abort: true })
-  .transform((value) => JSON.stringify(value))
+  .transform((value, context) => {
+    const json = tryStringify(value)
+    if (json === undefined)
+      context.addIssue({ code: 'custom', message: 'must be a JSON value', continue: false })
+    return json ?? z.NEVER
+  })
   .refine(...NO_LONE_SURROGATES)
 
 const stateValue = jsonValue.meta({ description: `Any JSON value of up to ${MAX_STATE_BYTES} bytes.` })
@@ -42,7 +56,7 @@ function rulesInput(maxBytes: number) {
   return smallJson(maxBytes).refine(...NO_PROTO)
 }
 
-export const profileValue = rulesInput(MAX_PROFILE_BYTES).meta({
+const profileValue = rulesInput(MAX_PROFILE_BYTES).meta({
   description: `Any JSON value of up to ${MAX_PROFILE_BYTES} bytes, without \`__proto__\` as a key or a string. Every member and spectator sees it. A profile from \`beforeTicket\`, or from a ticket that a backend created, cannot be changed in the lobby.`,
 })
 
@@ -100,6 +114,9 @@ export const ticketRequest = z
     profile: profileValue.optional(),
   })
   .meta({ id: 'TicketRequest' })
+
+/** What `beforeTicket` returns. It often has values that a player chose, so it gets the same checks as a request. */
+export const ticketChanges = ticketRequest.pick({ skill: true, data: true, profile: true })
 
 export const ticketQuery = z.strictObject({
   keep_alive: z.enum(['true', 'false'], 'must be true or false').optional().meta({

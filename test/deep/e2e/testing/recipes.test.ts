@@ -516,6 +516,17 @@ describe('a deck from a database', () => {
     expect(match.state).toMatchObject({ cards: cardsOf('fire') })
   })
 
+  it('[MATCH-2160] does not fit in the ticket, which the client learns from one request', async () => {
+    await using game = await serveDecks('+    return { data: cards }\n   },\n   onTask')
+    await expect(game.session.play('duel', { data: { deckId: game.deckId } })).rejects.toMatchObject({
+      code: 'invalid_request',
+      message: expect.stringContaining('data must be at most 256 bytes'),
+    })
+
+    await eventually('the failure is logged', () => game.server.log().includes('a hook failed'))
+    expect(game.server.log().match(/a hook failed/g)).toHaveLength(1)
+  })
+
   it('[RULES-810] delays the first move until it has loaded, and is shown only to its owner', async () => {
     const match = await start(STORED_DECK, 'ann', 'bob')
     expect(() => match.move('ann', 'discard')).toThrow('still loading')

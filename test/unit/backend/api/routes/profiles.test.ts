@@ -69,6 +69,6 @@ describe('a profile from the studio', () => {
       profile: `${String(profile)}!`.slice(1).repeat(2),
     }))
     for (const profile of ['x'.repeat(200), '😀'])
-      expect((await joinAsBob(BOB, profile)).body.code).toBe('hook_failed')
+      expect((await joinAsBob(BOB, profile)).body.code).toBe('invalid_request')
   })
 })

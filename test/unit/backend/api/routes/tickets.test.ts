@@ -99,12 +99,34 @@ describe('the beforeTicket hook', () => {
       'rejected',
     ],
     ['throws', () => JSON.parse('{'), 500, 'hook_failed'],
-    ['returns a fractional skill', () => ({ skill: 1.5 }), 500, 'hook_failed'],
-    ['returns too much data', () => ({ data: 'x'.repeat(255) }), 500, 'hook_failed'],
   ])('[MATCH-97] prevents the ticket if it %s', async (_what, hook, status, code) => {
     const { send } = withHook(hook)
     expect((await send(ALICE, `PUT ${TICKET}`, { queue: 'duel' })).body).toMatchObject({ status, code })
     await send(ALICE, `GET ${TICKET}`).expect(404)
+  })
+
+  it.each([
+    ['skill must be an integer from 0 to 1000000', { skill: 1.5 }],
+    ['data must be at most 256 bytes of JSON', { data: 'x'.repeat(255) }],
+    ['data must not contain lone surrogates', { data: '\ud800' }],
+    ['data must be a JSON value', { data: { deckId: 1n } }],
+    ['profile must be at most 256 bytes of JSON', { profile: 'x'.repeat(255) }],
+    ['profile must be a JSON value', { profile: () => 'Ann' }],
+  ])('[MATCH-2160] fails with a final error, and logs that %s', async (reason, changes) => {
+    const { send, lines } = withHook(() => changes)
+    const detail = `The beforeTicket hook returned an invalid ticket: ${reason}.`
+
+    const { body } = await send(ALICE, `PUT ${TICKET}`, { queue: 'duel' }).expect(400)
+    expect(body).toMatchObject({ code: 'invalid_request', detail })
+    expect(lines).toContainEqual(expect.objectContaining({ level: 'error', error: detail }))
+    await send(ALICE, `GET ${TICKET}`).expect(404)
+  })
+
+  it('[MATCH-97] can return a record that has other fields too', async () => {
+    const account = { skill: 1500, email: 'alice@example.com' }
+    await withHook(() => account)
+      .send(ALICE, `PUT ${TICKET}`, { queue: 'duel' })
+      .expect(201)
   })
 })
 
