@@ -4,13 +4,13 @@ import type { PlacedStartRequest } from '../regions/ports.ts'
 import { isRegionName } from '../regions/region.ts'
 import type { KeepAliveResult } from '../sessions/ports.ts'
 import {
-  type EndedSession,
   exceedsUserIdLength,
   isSessionId,
   MAX_RELOCATIONS_KEPT,
   MAX_USER_ID_LENGTH,
   type Relocation,
   type Session,
+  type SessionExit,
   SESSION_STATUSES,
 } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
@@ -333,7 +333,7 @@ export const exitResponse = z
   })
   .meta({ id: 'ExitedSession' })
 
-export function exitView(session: EndedSession): z.infer<typeof exitResponse> {
+export function exitView(session: SessionExit): z.infer<typeof exitResponse> {
   return {
     session_id: session.sessionId,
     user_id: session.userId,

@@ -1,6 +1,13 @@
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { RelocationCommand, StartCommand, StartResult } from './decide.ts'
-import type { ActiveSession, EndedSession, Relocation, Session, SessionStatus } from './session.ts'
+import type {
+  ActiveSession,
+  EndedSession,
+  Relocation,
+  Session,
+  SessionExit,
+  SessionStatus,
+} from './session.ts'
 
 export interface ExitResult {
   /** 'ended' if this call ended the session, or 'repeated' if the session had already exited or expired. */
@@ -101,6 +108,16 @@ export interface SessionStore {
   start(command: StartCommand, deadline: Deadline): Promise<StartResult>
   /** Ends a session with `decideExit`. Returns undefined if the session does not exist. */
   exit(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<ExitResult | undefined>
+  /**
+   * Ends an active row that another backend left in an adopted table, or repeats the result of an earlier call. Returns
+   * undefined if there is no such row, or if it does not belong to `owner`. Only Cassandra can have these rows.
+   */
+  exitAdopted?(
+    sessionId: string,
+    nowMs: number,
+    deadline: Deadline,
+    owner?: string,
+  ): Promise<SessionExit | undefined>
   /**
    * Extends a session with a keep-alive dated `leadMs` after `nowMs`. Returns undefined if the session does not exist.
    */

@@ -11,7 +11,13 @@ import type {
   SessionStore,
   UserSessionsQuery,
 } from './ports.ts'
-import { type EndedSession, MAX_RELOCATIONS_KEPT, type Relocation, type Session } from './session.ts'
+import {
+  type EndedSession,
+  MAX_RELOCATIONS_KEPT,
+  type Relocation,
+  type Session,
+  type SessionExit,
+} from './session.ts'
 
 /** Runs before each session start. Throw an error to reject the request. */
 export type StartGuard = (userId: string, context: RequestContext) => Promise<void>
@@ -110,11 +116,18 @@ export class SessionService {
     return isCurrent ? relocations : [lastRelocation, ...relocations].slice(0, MAX_RELOCATIONS_KEPT)
   }
 
-  async exit(sessionId: string, context: RequestContext, owner?: string): Promise<EndedSession> {
-    const result = await this.#store.exit(sessionId, this.#runtime.wallNowMs(), context.deadline, owner)
-    if (!result) throw notFound(sessionId)
-    this.#events.sessionExited(result.outcome, result.session)
-    return result.session
+  async exit(sessionId: string, context: RequestContext, owner?: string): Promise<SessionExit> {
+    const nowMs = this.#runtime.wallNowMs()
+    const result = await this.#store.exit(sessionId, nowMs, context.deadline, owner)
+    if (result) {
+      this.#events.sessionExited(result.outcome, result.session)
+      return result.session
+    }
+
+    // This exit emits no event, because a listener could mistake it for the end of the user's current session.
+    const adopted = await this.#store.exitAdopted?.(sessionId, nowMs, context.deadline, owner)
+    if (!adopted) throw notFound(sessionId)
+    return adopted
   }
 
   /** Deletes all of the user's sessions. Reports the active sessions as exited, and returns them. */

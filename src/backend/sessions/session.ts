@@ -43,6 +43,9 @@ export interface EndedSession extends SessionBase {
 export type Session = ActiveSession | EndedSession
 export type SessionStatus = Session['status']
 
+/** The fields that the response to an exit needs. */
+export type SessionExit = Pick<EndedSession, 'sessionId' | 'userId' | 'status' | 'exitedAtMs'>
+
 export const SESSION_STATUSES: readonly SessionStatus[] = ['active', 'exited', 'expired']
 
 export function hasEndedBefore(session: Session, atMs: number): boolean {

@@ -2,6 +2,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type cassandra from 'cassandra-driver'
 import { v4, validate as isUuid } from 'uuid'
+import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
+import type { SessionEvent } from '#src/backend/index.ts'
 import { connect } from '#src/backend/storage/cassandra/connection/connect.ts'
 import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
 import { MAX_DELETED_PER_BATCH } from '#src/backend/storage/cassandra/deletion/session-deleter.ts'
@@ -11,9 +13,9 @@ import { DriverTables } from '#src/backend/storage/cassandra/sessions/driver-tab
 import { SessionRepository } from '#src/backend/storage/cassandra/sessions/session-repository.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { callApi } from '#support/call-api.ts'
-import { runtime, testKeyspace, type TestKeyspace } from '#support/cassandra/keyspaces.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace, TIMEOUT_MS } from '#support/cassandra/keyspaces.ts'
 import { callCli } from '#support/cli.ts'
-import { InProcessCluster } from '#support/cluster.ts'
+import { InProcessCluster, type InProcessServer } from '#support/cluster.ts'
 import { Server } from '#support/contract/contract-servers.ts'
 import { eventually } from '#support/eventually.ts'
 import { noStoreEvents } from '#support/no-events.ts'
@@ -52,7 +54,9 @@ async function foreignKeyspace(...statements: string[]): Promise<TestKeyspace> {
 }
 
 async function insert(keyspace: TestKeyspace, rows: readonly object[]): Promise<void> {
-  await Promise.all(rows.map((row) => keyspace.cql('INSERT INTO KS.sessions JSON ?', [JSON.stringify(row)])))
+  await Promise.all(
+    rows.map((row) => keyspace.cql('INSERT INTO KS.sessions JSON ? DEFAULT UNSET', [JSON.stringify(row)])),
+  )
 }
 
 async function expectOldRows(keyspace: TestKeyspace): Promise<void> {
@@ -111,7 +115,7 @@ describe('a sessions table that three servers adopt at once', () => {
     expect(rows.map((row) => row['session_id'])).toEqual(expect.arrayContaining(ids))
   })
 
-  it('[CAS-1541] has old rows that no route finds or changes, and that never block a start', async () => {
+  it('[CAS-1541] has old rows that no route finds or changes, except for an exit of an active row, and that never block a start', async () => {
     await using cluster = new InProcessCluster(keyspace.env)
     const server = await cluster.addServer()
     const token = await cluster.operatorToken()
@@ -120,7 +124,7 @@ describe('a sessions table that three servers adopt at once', () => {
     for (const { session_id: id } of OLD_ROWS) {
       const path = `/game/sessions/${encodeURIComponent(id)}`
       const responses = [
-        await call('POST /game/exit', { session_id: id }),
+        ...(id === ACTIVE.session_id ? [] : [await call('POST /game/exit', { session_id: id })]),
         await call(`GET ${path}`),
         await call(`POST ${path}/heartbeat`),
         await call(`POST ${path}/relocate`, { region: 'main' }),
@@ -217,6 +221,134 @@ describe('a sessions table that three servers adopt at once', () => {
   })
 })
 
+describe('an active row of an adopted table', () => {
+  const PLAYER_KEY = 'the secret that signs the tokens of players'
+  const events: SessionEvent[] = []
+  let keyspace: TestKeyspace
+  let cluster: InProcessCluster
+  let servers: [InProcessServer, InProcessServer]
+
+  beforeAll(async () => {
+    keyspace = await foreignKeyspace(`${CREATE_TABLE} WITH default_time_to_live = 86400`, CREATE_INDEX)
+    cluster = new InProcessCluster({ ...keyspace.env, PLAYER_KEY })
+    const options = { onSessionEvent: (event: SessionEvent) => events.push(event) }
+    servers = [await cluster.addServer({}, options), await cluster.addServer({}, options)]
+  })
+  afterAll(async () => {
+    await cluster.close()
+    await keyspace.drop()
+  })
+
+  async function insertRow(changed: object = {}, using = 'TTL 0') {
+    const row = { ...ACTIVE, session_id: v4(), user_id: v4(), ...changed }
+    await keyspace.cql(`INSERT INTO KS.sessions JSON ? DEFAULT UNSET USING ${using}`, [JSON.stringify(row)])
+    return row
+  }
+
+  const exit = (
+    { session_id, user_id }: Pick<typeof ACTIVE, 'session_id' | 'user_id'>,
+    server = servers[0],
+  ) => callApi(server, 'POST /game/exit', { session_id }, signPlayerToken(PLAYER_KEY, user_id))
+
+  const read = async ({ session_id }: typeof ACTIVE, columns = '*') =>
+    (await keyspace.cql(`SELECT ${columns} FROM KS.sessions WHERE session_id = ?`, [session_id]))[0]
+
+  it.each([
+    ['ordinary values', {}, 'TTL 0'],
+    ['no region or start time', { region: null, started_at: null }, 'TTL 0'],
+    ['a write timestamp in nanoseconds', {}, `TIMESTAMP ${BigInt(Date.now()) * 1_000_000n + 1n}`],
+  ])('[CAS-2120] exits with %s, and a repeated exit returns the same body', async (_name, changed, using) => {
+    const row = await insertRow(changed, using)
+    const before = await read(row)
+    const startedMs = Date.now()
+
+    const { status, body } = await exit(row)
+
+    const { session_id, user_id } = row
+    expect(status).toBe(200)
+    expect(body).toEqual({ session_id, user_id, exited_at: expect.any(String), status: 'exited' })
+    expect(Date.parse(body.exited_at)).toBeGreaterThan(startedMs - DAY_MS)
+    expect({ ...(await read(row)) }).toEqual({
+      ...before,
+      status: 'exited',
+      exited_at: new Date(body.exited_at),
+    })
+    expect(await exit(row, servers[1])).toMatchObject({ status: 200, body })
+  })
+
+  it('[CAS-2120] gets one exit time from concurrent exits', async () => {
+    const row = await insertRow()
+    const store = await keyspace.open()
+    await using _ = { [Symbol.asyncDispose]: () => store.close() }
+
+    const exits = await Promise.all(
+      [1_000, 2_000, 3_000, 4_000].map((nowMs) =>
+        inTime(TIMEOUT_MS, async (deadline) => store.exitAdopted?.(row.session_id, nowMs, deadline)),
+      ),
+    )
+
+    const stored = await read(row)
+    expect(exits.map((result) => result?.exitedAtMs)).toEqual(Array(4).fill(stored?.['exited_at'].getTime()))
+  })
+
+  it('[CAS-2120] keeps its own TTL when it exits, whatever the default of the table is', async () => {
+    const [permanent, expiring] = [await insertRow(), await insertRow({}, 'TTL 5000')]
+    await Promise.all([exit(permanent), exit(expiring)])
+
+    const columns = 'status, TTL(status) AS status_ttl, TTL(exited_at) AS exit_ttl'
+    expect(await read(permanent, columns)).toMatchObject({
+      status: 'exited',
+      status_ttl: null,
+      exit_ttl: null,
+    })
+    const { status, status_ttl, exit_ttl } = { ...(await read(expiring, columns)) }
+    expect([status, exit_ttl]).toEqual(['exited', status_ttl])
+    expect(status_ttl).toBeLessThanOrEqual(5_000)
+  })
+
+  it("[CAS-2121] exits without an event, and leaves the user's newer session alone", async () => {
+    const row = await insertRow()
+    const { user_id } = row
+    const call = (line: string, json?: object) =>
+      callApi(servers[0], line, json, signPlayerToken(PLAYER_KEY, user_id))
+    const { body: newer } = await call('POST /game/start', { user_id })
+
+    expect((await exit(row)).status).toBe(200)
+
+    expect((await call(`GET /game/sessions?user_id=${user_id}`)).body.sessions).toEqual([newer])
+    expect(await call('POST /game/start', { user_id })).toMatchObject({ status: 200, body: newer })
+    expect((await call(`GET /game/sessions/${row.session_id}`)).status).toBe(404)
+    expect(events.filter(({ session }) => session.userId === user_id)).toMatchObject([{ type: 'started' }])
+  })
+
+  it('[CAS-2121] looks like an unknown session to another player, before and after its exit', async () => {
+    const row = { ...ACTIVE, session_id: v4(), user_id: v4() }
+    const exitAsStranger = async () => {
+      const { status, body } = await exit({ ...row, user_id: 'stranger' })
+      return { status, body: { ...body, request_id: undefined } }
+    }
+    const unknown = await exitAsStranger()
+    expect(unknown.status).toBe(404)
+    await insertRow(row)
+
+    expect(await exitAsStranger()).toEqual(unknown)
+    expect((await callApi(servers[0], 'POST /game/exit', { session_id: row.session_id })).status).toBe(401)
+    expect(await read(row)).toMatchObject({ status: 'active', exited_at: null })
+    expect((await exit(row)).status).toBe(200)
+    expect(await exitAsStranger()).toEqual(unknown)
+  })
+
+  it('[DEL-1540] is deleted completely by an erasure after its exit', async () => {
+    const row = await insertRow()
+    expect((await exit(row)).status).toBe(200)
+
+    await callApi(servers[0], `DELETE /api/users/${row.user_id}`, undefined, await cluster.operatorToken())
+
+    expect((await exit(row)).status).toBe(404)
+    expect(await read(row)).toBeUndefined()
+  })
+})
+
 describe('an interrupted adoption', () => {
   /** Runs a migration that crashes after it has added only one column. */
   async function crashBetweenColumns(keyspace: TestKeyspace): Promise<void> {
@@ -224,7 +356,7 @@ describe('an interrupted adoption', () => {
     const connection = await connect(options, runtime, silentLogger)
     const { client } = connection
     const execute = async (query: string, params: unknown[], queryOptions: cassandra.QueryOptions) => {
-      if (!query.startsWith('ALTER TABLE')) return client.execute(query, params, queryOptions)
+      if (!/^ALTER TABLE .*exited_at/.test(query)) return client.execute(query, params, queryOptions)
       await keyspace.cql('ALTER TABLE KS.sessions ADD exited_at timestamp')
       throw new CassandraStartError('crashed')
     }
@@ -234,7 +366,12 @@ describe('an interrupted adoption', () => {
   }
 
   it('[CAS-1540, DEL-1540] is completed by the next server, also if the table has a TTL and no index', async () => {
-    await using keyspace = await foreignKeyspace(`${CREATE_TABLE} WITH default_time_to_live = 86400`)
+    await using keyspace = await foreignKeyspace(
+      `${CREATE_TABLE} WITH default_time_to_live = 86400`,
+      // Gamemesh has no column of this name, so it does not prevent the adoption.
+      'ALTER TABLE KS.sessions ADD device text',
+      'ALTER TABLE KS.sessions DROP device',
+    )
     await insert(keyspace, OLD_ROWS)
     await crashBetweenColumns(keyspace)
 
@@ -274,7 +411,7 @@ describe('a command', () => {
     expect(await readSchema(keyspace)).toEqual(before)
   })
 
-  it('[CAS-1542, CAS-1543] imports beside the old rows, which an export counts and omits', async () => {
+  it('[CAS-1542, CAS-1543] imports beside the old rows, which an export counts and omits, even after an exit', async () => {
     await using keyspace = await foreignKeyspace(
       CREATE_TABLE,
       'CREATE INDEX by_user ON KS.sessions (user_id)',
@@ -290,10 +427,16 @@ describe('a command', () => {
     expect(await embedded.run(['import', file], keyspace.env)).toMatchObject({ status: 0 })
     await expectAdopted(keyspace, 'by_user')
 
+    const exited = { ...ACTIVE, session_id: v4() }
+    await insert(keyspace, [exited])
+    const adopter = await embedded.addServer(keyspace.env)
+    expect((await callApi(adopter, 'POST /game/exit', { session_id: exited.session_id })).status).toBe(200)
+    await adopter.close()
+
     const { status, stdout } = await embedded.run(['export', 'second.export'], keyspace.env)
     expect(status).toBe(0)
     expect(stdout).toMatch(/^ +sessions: 1$/m)
-    expect(stdout).toContain(`the file omits ${OLD_ROWS.length} rows that another program wrote`)
+    expect(stdout).toContain(`the file omits ${OLD_ROWS.length + 1} rows that another program wrote`)
     await expectOldRows(keyspace)
   })
 })
@@ -324,6 +467,21 @@ describe('any other foreign table', () => {
 
     await expect(keyspace.open()).rejects.toThrow(
       `has a ${rejected} table that Gamemesh did not create, and was not changed; set CASSANDRA_KEYSPACE`,
+    )
+    expect(await readSchema(keyspace)).toEqual(before)
+  })
+
+  it.each([
+    ['version', 'text'],
+    ['exited_at', 'timestamp'],
+  ])('[CAS-2122] is rejected unchanged if it once had the column %s %s', async (column, type) => {
+    await keyspace.cql(`CREATE TABLE KS.sessions (${COLUMNS}, ${column} ${type})`)
+    await using _ = { [Symbol.asyncDispose]: async () => void (await keyspace.cql('DROP TABLE KS.sessions')) }
+    await keyspace.cql(`ALTER TABLE KS.sessions DROP ${column}`)
+    const before = await readSchema(keyspace)
+
+    await expect(keyspace.open()).rejects.toThrow(
+      `because its ${column} column was once dropped, and was not changed; set CASSANDRA_KEYSPACE`,
     )
     expect(await readSchema(keyspace)).toEqual(before)
   })

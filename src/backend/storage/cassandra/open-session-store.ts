@@ -10,6 +10,7 @@ import type { OpenedStore } from '../opened-store.ts'
 import { describeCluster, logClusterFindings, rejectUnmetLevel } from './checks/cluster-check.ts'
 import { CassandraClusterValues } from './cluster/cluster-values.ts'
 import { connect, type Connection, connectWithChecks } from './connection/connect.ts'
+import { AdoptedRows } from './sessions/adopted-rows.ts'
 import { DriverTables } from './sessions/driver-tables.ts'
 import {
   checkSerialLevel,
@@ -102,7 +103,9 @@ export async function openCassandraSessionStore(
     log,
   })
   void players.run(closed.signal)
+  const adoptedRows = new AdoptedRows(client, keyspace, levels, runtime)
   return Object.assign(repository, {
+    exitAdopted: adoptedRows.exit.bind(adoptedRows),
     clusterValues,
     serverRegistry,
     players,

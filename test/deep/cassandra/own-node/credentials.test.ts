@@ -180,6 +180,33 @@ describe('a Cassandra user without permissions', () => {
       await store.close()
     }
   })
+
+  it('[CAS-2122] adopts a sessions table only with every permission, and otherwise changes nothing', async () => {
+    await makeUser('heir')
+    await admin.execute(
+      "CREATE KEYSPACE legacy WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+    )
+    await admin.execute(
+      'CREATE TABLE legacy.sessions (session_id text PRIMARY KEY, user_id text, region text, started_at timestamp, status text)',
+    )
+    const readColumns = async () =>
+      (await admin.execute("SELECT column_name FROM system_schema.columns WHERE keyspace_name = 'legacy'"))
+        .rows
+    const before = await readColumns()
+    const heir: Credentials = { username: 'heir', password: SECRET }
+    const rights = ['CREATE', 'ALTER', 'SELECT', 'MODIFY']
+    for (const right of rights) await admin.execute(`GRANT ${right} ON KEYSPACE legacy TO heir`)
+
+    for (const right of rights) {
+      await admin.execute(`REVOKE ${right} ON KEYSPACE legacy FROM heir`)
+      expect(await rejectionOf(open(heir, 'legacy'))).toMatch(
+        new RegExp(`no ${right} permission.*; grant CREATE`),
+      )
+      expect(await readColumns()).toEqual(before)
+      await admin.execute(`GRANT ${right} ON KEYSPACE legacy TO heir`)
+    }
+    await (await open(heir, 'legacy')).close()
+  })
 })
 
 describe('CLI commands against a Cassandra cluster that requires credentials', () => {

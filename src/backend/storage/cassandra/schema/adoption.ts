@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import type cassandra from 'cassandra-driver'
+import { SESSION_COLUMN_NAMES } from '../sessions/session-columns.ts'
 
 /**
  * A studio that replaces its own backend may already have a `sessions` table. If that table has exactly the five basic
  * columns, Gamemesh adopts it: the first schema step adds the other columns, and changes no row.
  *
  * The old rows have no `version`, so `parseSession` skips them, and they are not in `user_sessions`, so no list or
- * sweep finds them. Only an erasure touches them.
+ * sweep finds them. Only an erasure or an exit (see `AdoptedRows`) changes them.
  */
 
 /** Maps each column's name to its kind and type, as `system_schema.columns` reports them. */
@@ -20,8 +21,10 @@ const ADOPTABLE_SHAPE: TableShape = {
   status: 'regular text',
 }
 
-export const ADOPTABLE_COLUMNS =
-  'session_id text PRIMARY KEY, user_id text, region text, started_at timestamp, status text'
+export const NEW_KEYSPACE_REMEDY =
+  'set CASSANDRA_KEYSPACE to a new name. To keep your sessions, first create that keyspace with the table ' +
+  'sessions (session_id text PRIMARY KEY, user_id text, region text, started_at timestamp, status text), ' +
+  'and fill it with COPY in cqlsh'
 
 export function isAdoptable(table: string, shape: TableShape): boolean {
   return table === 'sessions' && isDeepStrictEqual(shape, ADOPTABLE_SHAPE)
@@ -43,4 +46,36 @@ export async function readTableShapes(
   for (const { table_name: table, column_name: column, kind, type } of rows)
     shapes.set(table, { ...shapes.get(table), [column]: `${kind} ${type}` })
   return shapes
+}
+
+/**
+ * Returns a column that Gamemesh would add to `sessions`, but that was once dropped from it. Cassandra rejects adding
+ * such a column with another type. With the same type, it hides every value whose write timestamp precedes the drop,
+ * which would make imported sessions unreadable.
+ */
+export async function findDroppedColumn(
+  client: cassandra.Client,
+  keyspace: string,
+  node: cassandra.QueryOptions,
+): Promise<string | undefined> {
+  const { rows } = await client.execute(
+    "SELECT column_name FROM system_schema.dropped_columns WHERE keyspace_name = ? AND table_name = 'sessions'",
+    [keyspace],
+    { ...node, prepare: true },
+  )
+  return rows
+    .map((row): string => row['column_name'])
+    .find((name) => SESSION_COLUMN_NAMES.includes(name) && !(name in ADOPTABLE_SHAPE))
+}
+
+/**
+ * Returns statements that change nothing, but fail unless the role can alter, read and write `sessions`. Cassandra
+ * grants those permissions automatically only on the tables that the role creates.
+ */
+export function permissionChecks(keyspace: string): string[] {
+  return [
+    `ALTER TABLE ${keyspace}.sessions ADD IF NOT EXISTS status text`,
+    `SELECT status FROM ${keyspace}.sessions WHERE session_id IN ()`,
+    `DELETE FROM ${keyspace}.sessions WHERE session_id IN ()`,
+  ]
 }

@@ -10,7 +10,13 @@ import { describeError, responseCode } from '../connection/driver-errors.ts'
 import type { ConsistencyLevels } from '../connection/levels.ts'
 import { createStartupBackoff } from '../connection/startup-backoff.ts'
 import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from '../options.ts'
-import { ADOPTABLE_COLUMNS, isAdoptable, readTableShapes } from './adoption.ts'
+import {
+  findDroppedColumn,
+  isAdoptable,
+  NEW_KEYSPACE_REMEDY,
+  permissionChecks,
+  readTableShapes,
+} from './adoption.ts'
 import { KeyspaceVersion } from './keyspace-version.ts'
 import { FORMAT, SCHEMA_STEPS, type SchemaStep, tablesCreatedBy } from './schema-steps.ts'
 
@@ -205,17 +211,23 @@ export class Schema {
     for (const [table, shape] of shapes) {
       if (isAdoptable(table, shape)) continue
       throw new CassandraStartError(
-        `keyspace ${keyspace} has a ${table} table that Gamemesh did not create, and was not changed; ` +
-          `set CASSANDRA_KEYSPACE to a new name. Gamemesh can adopt only this table: sessions (${ADOPTABLE_COLUMNS})`,
+        `keyspace ${keyspace} has a ${table} table that Gamemesh did not create, and was not changed; ${NEW_KEYSPACE_REMEDY}`,
       )
     }
 
     if (!shapes.has('sessions')) return
+    const dropped = await findDroppedColumn(this.#client, keyspace, node)
+    if (dropped !== undefined)
+      throw new CassandraStartError(
+        `keyspace ${keyspace} has a sessions table that Gamemesh cannot adopt because its ${dropped} column was ` +
+          `once dropped, and was not changed; ${NEW_KEYSPACE_REMEDY}`,
+      )
     if (migrator === 'command')
       throw new CassandraStartError(
         `keyspace ${keyspace} has a sessions table that Gamemesh has not adopted yet, and was not changed; ` +
           'start a server first, which adds its columns to the table and keeps every row',
       )
+    for (const statement of permissionChecks(keyspace)) await this.#client.execute(statement, [], node)
     this.#log.info('adopting the existing sessions table; its rows are kept as history', { keyspace })
   }
 

@@ -46,6 +46,8 @@ function list(fields: readonly Field[], format: (column: Column) => string): str
   return fields.map((field) => format(COLUMNS[field])).join(', ')
 }
 
+export const SESSION_COLUMN_NAMES = FIELDS.map((field) => COLUMNS[field].name)
+
 /** CQL fragments that list the session's columns. */
 export const SESSION_CQL = {
   definitions: list(FIELDS, ({ name, type }) => `${name} ${type}`),
