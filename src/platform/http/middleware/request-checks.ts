@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { parse, type ParsedUrlQuery } from 'node:querystring'
 import type { RequestHandler } from 'express'
 import { isAllowedHost, type AllowedHosts } from '../origins.ts'
 import { RequestRejectedError } from '../problems.ts'
@@ -17,8 +18,17 @@ export function defaultHeaders(extra: Readonly<Record<string, string>> = {}): Re
 /** Express would parse 1,000 parameters and silently drop the rest, and validating that many takes milliseconds. */
 export const MAX_QUERY_PARAMETERS = 100
 
-/** Rejects requests that are invalid on every route, even though Node's parser accepts them. */
-export function checkRequest(maxUrlLength: number): RequestHandler {
+/**
+ * Rejects requests that are invalid on every route, even though Node's parser accepts them.
+ *
+ * A link to a page can have a malformed query, such as `?utm_campaign=50%_off`, which browsers send unchanged. The
+ * query is therefore not checked for the paths that `mayBePage` accepts. If a route that reads its query can have such
+ * a path, the app must also use `parseQuery`.
+ */
+export function checkRequest(
+  maxUrlLength: number,
+  mayBePage = (path: string): boolean => path === '/',
+): RequestHandler {
   return (req, _res, next) => {
     const { url, headers } = req
     // Reject duplicate Host and Authorization headers. Node uses the first value, but a proxy may have validated a
@@ -46,10 +56,15 @@ export function checkRequest(maxUrlLength: number): RequestHandler {
       )
     if (!url.startsWith('/'))
       throw new RequestRejectedError('invalid_request', 'the request target must be a path or an HTTP URL')
-    if (!isValidEncoding(url))
-      throw new RequestRejectedError('invalid_request', 'the URL is not valid percent-encoded UTF-8')
+    checkEncoding(mayBePage(req.path) ? req.path : url)
     next()
   }
+}
+
+/** Express's default query parser, except that it rejects a malformed query instead of guessing what it means. */
+export function parseQuery(query: string | null): ParsedUrlQuery {
+  checkEncoding(query ?? '')
+  return parse(query ?? '')
 }
 
 /**
@@ -77,11 +92,10 @@ function hasTooManyParameters(url: string): boolean {
   return start >= 0 && url.slice(start).split('&', MAX_QUERY_PARAMETERS + 1).length > MAX_QUERY_PARAMETERS
 }
 
-function isValidEncoding(url: string): boolean {
+function checkEncoding(text: string): void {
   try {
-    decodeURIComponent(url)
-    return true
+    decodeURIComponent(text)
   } catch {
-    return false
+    throw new RequestRejectedError('invalid_request', 'the URL is not valid percent-encoded UTF-8')
   }
 }

@@ -121,6 +121,37 @@ describe('a page’s own routes', () => {
   })
 })
 
+describe('a URL with a malformed query', () => {
+  const QUERY = '?utm_campaign=50%_off'
+  const { app } = newMain({ gameDir })
+  app.get('/shop', (req, res) => void res.json(req.query))
+
+  it.each([
+    ['/', 'the file dist/index.html'],
+    ['/room/ABCD', 'the file dist/index.html'],
+    ['/assets/game.js', 'the file dist/assets/game.js'],
+    ['/console', '/assets/console'],
+  ])('[HTTP-2120] still serves %s', async (path, text) => {
+    expect(await get(app, path + QUERY)).toMatchObject({ status: 200, text: expect.stringContaining(text) })
+  })
+
+  it('[HTTP-2120] still serves the console at / if there is no game', async () => {
+    await request(newMain().app)
+      .get(`/${QUERY}`)
+      .expect(200, /assets\/console/)
+  })
+
+  it.each(['/game/regions', '/game/sessions', '/api/regions', '/health', '/shop', '/50%_off'])(
+    '[HTTP-2120] is rejected at %s, even in a browser',
+    async (path) => {
+      await request(app)
+        .get(path + QUERY)
+        .accept('text/html')
+        .expect(400, /not valid percent-encoded UTF-8/)
+    },
+  )
+})
+
 describe('an overloaded server', () => {
   const { appDeps } = newMain({ gameDir })
   const lowPriorityMiddleware = () => Promise.reject(new RequestRejectedError('overloaded', 'Try again.'))
