@@ -1,7 +1,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
-import { ANONYMOUS } from '../platform/http/callers.ts'
-import type { Authenticator } from '../platform/http/middleware/auth.ts'
+import { ANONYMOUS, unauthorized } from '../platform/http/callers.ts'
+import { type Authenticator, NO_TOKEN } from '../platform/http/middleware/auth.ts'
 
 const BEARER = /^Bearer +(\S+) *$/i
 
@@ -9,10 +9,12 @@ const BEARER = /^Bearer +(\S+) *$/i
 export function sharedToken(token: string | undefined): Authenticator {
   return {
     requiresCredential: () => token !== undefined,
-    identify: ({ headers }) =>
-      token !== undefined && hasToken(headers, token)
-        ? { kind: 'operator', name: 'token', readOnly: false }
-        : ANONYMOUS,
+    identify({ headers }) {
+      if (token === undefined) return ANONYMOUS
+      // The default error would recommend `gamemesh token`, whose tokens a gossiper does not accept.
+      if (!hasToken(headers, token)) throw unauthorized(NO_TOKEN)
+      return { kind: 'operator', name: 'token', readOnly: false }
+    },
   }
 }
 

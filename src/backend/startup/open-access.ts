@@ -3,6 +3,7 @@ import type { ReportDiscard } from '../../base/discards.ts'
 import type { Lifecycle } from '../../base/lifecycle.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
+import { isLoopback } from '../../platform/config/parsers.ts'
 import { ClusterCredentials } from '../auth/cluster-credentials.ts'
 import type { GuestTokens } from '../auth/guest-tokens.ts'
 import type { PlayerTokens } from '../auth/player-tokens.ts'
@@ -68,9 +69,15 @@ export async function openAccess(
   }
   // Authentication is on or off for the whole cluster, so one warning is enough.
   const level = config.role === 'main' ? 'warn' : 'debug'
-  log[level]('authentication is off: anyone who can reach this server can start and end sessions', {
-    remedy: 'set PLAYER_KEY before you expose this server; see docs/operate/keys-and-tokens.md',
-  })
+  const exception = isLoopback(config.host)
+    ? ''
+    : ', but operator routes such as relocate require a token from `gamemesh token NAME`'
+  log[level](
+    `player authentication is off: anyone who can reach this server can start and end sessions${exception}`,
+    {
+      remedy: 'set PLAYER_KEY before you expose this server; see docs/operate/keys-and-tokens.md',
+    },
+  )
   return { credentials, tokens, secret, isLocked: () => secret.isProtected }
 }
 

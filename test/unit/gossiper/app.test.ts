@@ -72,6 +72,11 @@ describe("a gossiper's app", () => {
       await api.get(path).auth('s3cret', { type: 'bearer' }).expect(200)
     },
   )
+
+  it('does not recommend `gamemesh token`, whose tokens it does not accept', async () => {
+    const response = await gossiperFixture({ token: 's3cret' }).api.get('/state').expect(401)
+    expect(response.text).not.toContain('gamemesh token')
+  })
 })
 
 describe('the host check of an unprotected node on loopback', () => {

@@ -32,6 +32,12 @@ const ROLE_NAMES: Readonly<Record<Role, string>> = {
   operator: 'an operator',
 }
 
+export const NO_TOKEN = 'this server requires a token; send it as "Authorization: Bearer TOKEN"'
+/** Says "valid", because an open cluster treats a caller with an invalid token as anonymous. */
+const NO_OPERATOR_TOKEN =
+  'this request requires a valid operator token; run `gamemesh token NAME` with the same environment variables as ' +
+  'this server, and send the token as `Authorization: Bearer TOKEN`; see docs/operate/keys-and-tokens.md'
+
 /**
  * Creates the auth middleware. `onAuthorized` runs after the role check and can throw to reject the request, for
  * example to enforce a rate limit.
@@ -59,7 +65,7 @@ export function createAuth(
 /** Throws unless the caller has one of the roles and is allowed to use the HTTP method. */
 export function authorize(caller: Caller, roles: readonly Role[], method: string): void {
   if (caller.kind === 'anonymous')
-    throw unauthorized('this server requires a token; send it as "Authorization: Bearer TOKEN"')
+    throw unauthorized(roles.every((role) => role === 'operator') ? NO_OPERATOR_TOKEN : NO_TOKEN)
   if (!roles.includes(caller.kind)) throw forbidden(`${ROLE_NAMES[caller.kind]} cannot use this path`)
   if (caller.kind === 'operator' && caller.readOnly && method !== 'GET' && method !== 'HEAD')
     throw forbidden('this token is read-only')

@@ -3,7 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
 import { testRevocation } from './token-revocation.ts'
+import { callApi } from '#support/call-api.ts'
 import { callCli } from '#support/cli.ts'
+import { InProcessCluster } from '#support/cluster.ts'
 
 const DAY_MS = 86_400_000
 const folder = mkdtempSync(join(tmpdir(), 'gamemesh-tokens-'))
@@ -21,6 +23,20 @@ describe('on the embedded store', () => {
 })
 
 describe('gamemesh token', () => {
+  it('[ACC-2120] is named by the 401 of an open cluster, and issues a token that the route accepts', async () => {
+    await using cluster = new InProcessCluster({ HOST: '0.0.0.0' })
+    const server = await cluster.addServer()
+    const { body: session } = await callApi(server, 'POST /game/start', { user_id: 'ann' })
+    const relocate = (token?: string) =>
+      callApi(server, `POST /game/sessions/${session.session_id}/relocate`, { region: 'main' }, token)
+
+    const { status, body } = await relocate()
+    expect([status, body.detail]).toEqual([401, expect.stringContaining('`gamemesh token NAME`')])
+
+    const { stdout } = await cluster.run(['token', 'NAME'])
+    expect((await relocate(stdout.trim())).status).toBe(200)
+  })
+
   it('[ACC-30] lists roles and expiration times without revealing usable tokens', async () => {
     const token = tokenCommand('list')
     const issued = await Promise.all([

@@ -110,6 +110,17 @@ describe('a server without PLAYER_KEY', () => {
     ])
   })
 
+  it.each([
+    ['0.0.0.0', true],
+    ['127.0.0.1', false],
+  ])(
+    '[ACC-2120] names `gamemesh token` only if operator routes need a token: HOST=%s',
+    async (HOST, isNamed) => {
+      const { lines } = await openWithoutKey({ HOST })
+      expect(lines.map(({ message }) => message.includes('gamemesh token NAME'))).toEqual([isNamed])
+    },
+  )
+
   it('[ACC-8] leaves that warning to the main server if it is a regional server', async () => {
     const { lines } = await openWithoutKey({
       IS_MAIN: 'false',
