@@ -57,9 +57,39 @@ test('a late vote does not count in the next round', async () => {
 test('a departure does not reveal who had voted for that player', async () => {
   const { room, vote } = await startGame()
   vote('Ann', 'Bob')
+  vote('Cy', 'Dee')
   room.leave('Bob')
 
-  assert.equal(room.view('tv').game?.seats[0].hasVoted, true)
+  assert.deepEqual(
+    room.view('tv').game?.seats.filter(({ hasVoted }) => hasVoted),
+    [],
+  )
+})
+
+test('a mole who leaves during a vote is caught, and the game continues', async () => {
+  const { room, vote, crew, moles } = await startGame()
+  room.advance(90_000)
+  for (const voter of [...crew, moles[1]]) vote(voter, moles[0])
+  room.leave(moles[0])
+  assert.partialDeepStrictEqual(room.view('tv').game, {
+    announcement: `${moles[0]} left, and was a mole.`,
+    missesLeft: 1,
+    winner: null,
+  })
+
+  for (const voter of crew) vote(voter, moles[1])
+  vote(moles[1], crew[0])
+  assert.equal(room.view('tv').game?.winner, 'crew')
+})
+
+test('a crew member who leaves costs the crew a miss, as if they had been voted out', async () => {
+  const { room, vote, crew, moles } = await startGame()
+  for (const voter of [...moles, crew[1]]) vote(voter, crew[0])
+  room.leave(crew[0])
+  assert.partialDeepStrictEqual(room.view('tv').game, { missesLeft: 1, winner: null })
+
+  room.leave(crew[1])
+  assert.equal(room.view('tv').game?.winner, 'mole')
 })
 
 test('a whisper reaches only the moles', async () => {

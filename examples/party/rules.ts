@@ -95,8 +95,11 @@ function leave(state: State, leaverId: string, context: RulesContext): Outcome {
   const game = runningGame(state)
   const seat = game && activeSeat(game, leaverId)
   if (!seat) return { state }
+
+  // Leaving counts as being voted out, so nobody can escape a vote that way. Everyone then votes again, because
+  // returning only the votes for this player would reveal who had cast them.
   eliminate(game, seat, 'left')
-  return game.winner ? startRound(state, context) : endVoteIfComplete(state, game, context)
+  return startRound(state, context)
 }
 
 function applyMove(state: State, senderId: string, input: unknown, context: RulesContext): Outcome {
