@@ -62,6 +62,6 @@ export function linkPackages(modules: string): void {
   symlinkSync(join(ROOT, 'dist'), join(client, 'dist'), 'junction')
 
   symlinkSync(ROOT, join(modules, 'gamemesh'), 'junction')
-  for (const name of ['@types', 'vite'])
+  for (const name of ['@types', 'react', 'react-dom', 'vite'])
     symlinkSync(join(ROOT, 'node_modules', name), join(modules, name), 'junction')
 }

@@ -9,7 +9,9 @@ import { useRequest } from './use-request.tsx'
 export function Phone({ session, room, isConnected }: RoomProps) {
   const { state: view, ended } = useMatch(room)
   const { send, alert } = useRequest()
+  const isLinkedRoom = (linkedCode() ?? room.code) === room.code
 
+  if (ended && !isLinkedRoom) return <Join session={session} />
   if (ended)
     return (
       <Join
@@ -17,7 +19,7 @@ export function Phone({ session, room, isConnected }: RoomProps) {
         notice={ended.result ? 'The room has closed.' : 'You are no longer in the room.'}
       />
     )
-  if (!view || (linkedCode() ?? room.code) !== room.code)
+  if (!view || !isLinkedRoom)
     return <Join session={session} notice="If you join this room, you leave your current one." />
 
   const game = view.game?.winner ? null : view.game

@@ -1,6 +1,8 @@
 import { useEffect, useRef } from 'react'
 import { errorWithCause } from '../errors.ts'
 import { connect, type GameSession, type GameTypes, type Match, type TokenSource } from '../index.ts'
+import { findMissedResult, markSeenAtEnd } from './missed-result.ts'
+import { followSearch, NO_SEARCH, type Search } from './search.ts'
 import { useSubscription } from './use-subscription.ts'
 
 /** A session ends for these reasons while a device sleeps or after a restore. A new session resumes the match. */
@@ -20,9 +22,12 @@ export interface SessionResult<Game extends GameTypes = GameTypes> {
   readonly session: GameSession<Game> | undefined
   /**
    * The player's latest live match or lobby. It is `undefined` while it is not known yet, and `null` if the player has
-   * none. A match stays set after it ends or the player leaves it, so that you can show the result.
+   * none. A match stays set after it ends or the player leaves it, so that you can show the result. It is also set
+   * after a reload of that tab, and if it ended while the player was away.
    */
   readonly match: Match<Game> | null | undefined
+  /** Starts and cancels the search for a match, and says whether the player is waiting. */
+  readonly search: Search<Game>
   /** Why the status is `failed`. If the session has ended, the error's `cause` is the reason. */
   readonly error: Error | undefined
   /** Connects again. */
@@ -66,22 +71,31 @@ export function useSession<Game extends GameTypes = GameTypes>(
         else update({ error: errorWithCause('session_ended', 'Your session has ended.', reason) })
       })
 
+      followSearch(session, (search) => update({ search }))
+
       // The socket delivers a match if there is one, but it never says that there is none.
       try {
-        update({ session, match: session.match ?? (await session.fetchMatch()) ?? null })
+        if (!session.match) await session.fetchMatch()
+        signal.throwIfAborted()
       } catch (error) {
         session.disconnect()
         throw error
       }
-      session.on('match', (match) => update({ match }))
+
+      function show(match: Match<Game> | undefined) {
+        update({ session, match: match ?? null })
+        if (match) markSeenAtEnd(match, session.userId)
+      }
+      show(session.match ?? findMissedResult(session))
+      session.on('match', show)
     },
     [String(urls), login?.userId],
   )
 
-  const { status = 'connecting', session, match, error } = connection
-  const withoutSession = { session: undefined, match: undefined, error, retry }
+  const { status = 'connecting', session, match, search = NO_SEARCH, error } = connection
+  const withoutSession = { session: undefined, match: undefined, search: NO_SEARCH, error, retry }
   if (login === null) return { ...withoutSession, status: 'signedOut' }
   if (error) return { ...withoutSession, status: 'failed' }
   if (!session) return { ...withoutSession, status: 'connecting' }
-  return { status, session, match, error, retry }
+  return { status, session, match, search, error, retry }
 }

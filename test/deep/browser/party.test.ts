@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
@@ -22,8 +22,14 @@ import {
 } from '#support/browser/party-room.ts'
 import { takeScreenshots } from '#support/browser/screenshots.ts'
 import { ProcessCluster } from '#support/cluster.ts'
+import { followGuide } from '#support/guide-project.ts'
 import { readProjectFile } from '#support/project-files.ts'
 import type { ServerProcess } from '#support/server-process.ts'
+
+/** The React guide's fragments assume the imports of its page, and rules with a log and a timer. */
+const REACT_IMPORTS = `import type { Match } from '@gamemesh/client'
+import { useMatch } from '@gamemesh/client/react'
+import type * as rules from '../rules.ts'`
 
 const cleanup = new AsyncDisposableStack()
 const pageErrors: Error[] = []
@@ -144,6 +150,10 @@ it('[GAME-1845, CLIENT-1841] a player corrects the code and the nickname, return
   await sees(other.tv, 'June')
   await click(other.tv, 'Close the room')
   await sees(newTab, 'The room has closed.')
+
+  // The notice is about the previous room, so it must not appear with the link to another one.
+  await newTab.goto(link)
+  await sees(newTab, 'Enter the code that is on the TV.')
 })
 
 it('[GAME-1846] a stranger cannot use the public queue', async () => {
@@ -164,7 +174,7 @@ it('[DOC-964] the code in the React guide and the party guide has no type errors
     )
   const partyGuide = 'docs/build/party-games.md'
   const files = {
-    'src/react-guide.tsx': codeIn('docs/clients/react.md', 'tsx'),
+    'src/react-guide.tsx': [REACT_IMPORTS, ...codeIn('docs/clients/react.md', 'tsx')],
     'guide/rules.ts': codeIn(partyGuide, 'ts').filter((code) => code.includes('function reduce')),
     'guide/src/main.tsx': codeIn(partyGuide, 'tsx'),
   }
@@ -174,5 +184,9 @@ it('[DOC-964] the code in the React guide and the party guide has no type errors
     expect(blocks).not.toEqual([])
     writeFileSync(join(folder, name), blocks.join('\n'))
   }
+  using reactGuide = followGuide('docs/clients/react.md')
+  for (const name of ['rules.ts', ...globSync('src/*.tsx', { cwd: reactGuide.folder })])
+    cpSync(join(reactGuide.folder, name), join(folder, 'react-guide', name))
+
   await shell('npx tsc', folder)
 })

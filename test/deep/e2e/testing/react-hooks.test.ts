@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals'
 import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
 import { GamemeshError, type Match } from '#src/client/index.ts'
 import { useGuest, useLog, useMatch, useMatchTime, useSession } from '#src/client/react/index.ts'
+import { NO_SEARCH } from '#src/client/react/search.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
 import { useReact } from '#support/render-hook.ts'
@@ -62,7 +63,11 @@ it('[CLIENT-1840] useSession follows a login that arrives, is renewed, changes a
 
   const renders = app.results.length
   app.rerender(url, loginOf('bob'))
-  expect(app.results[renders]).toEqual({ status: 'connecting', retry: expect.any(Function) })
+  expect(app.results[renders]).toEqual({
+    status: 'connecting',
+    search: NO_SEARCH,
+    retry: expect.any(Function),
+  })
   await app.until({ status: 'live', session: { userId: 'bob' }, match: null })
   await expect(session.play('game')).rejects.toMatchObject({ code: 'session_ended' })
 

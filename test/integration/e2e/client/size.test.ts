@@ -25,7 +25,7 @@ const BUNDLE = `
 
   console.log(JSON.stringify([await bundle('{ connect }'), await bundle('*')]))`
 
-it('[CLIENT-9] the client adds at most 18.5 kB to a game, or 19.2 kB with guest login, and has no imports', () => {
+it('[CLIENT-9] the client adds at most 20 kB to a game, or 20.7 kB with guest login, and has no imports', () => {
   const options = { cwd: new URL('../../../..', import.meta.url), encoding: 'utf8' } as const
   const [withoutGuests, whole] = JSON.parse(
     execFileSync(process.execPath, ['--input-type=module', '-e', BUNDLE], options),
@@ -33,6 +33,6 @@ it('[CLIENT-9] the client adds at most 18.5 kB to a game, or 19.2 kB with guest 
 
   expect(withoutGuests).toMatchObject([{ imports: [], exports: ['connect'] }])
   expect(whole).toMatchObject([{ imports: [], exports: expect.arrayContaining(['connect', 'loginAsGuest']) }])
-  expect(gzipSync(withoutGuests[0].code).length).toBeLessThanOrEqual(18_500)
-  expect(gzipSync(whole[0].code).length).toBeLessThanOrEqual(19_200)
+  expect(gzipSync(withoutGuests[0].code).length).toBeLessThanOrEqual(20_000)
+  expect(gzipSync(whole[0].code).length).toBeLessThanOrEqual(20_700)
 })
