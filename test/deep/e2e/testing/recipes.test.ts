@@ -452,11 +452,11 @@ describe('a pause', () => {
   it('[RULES-810] blocks moves until its player resumes, and keeps the rest of the turn', async () => {
     const match = await start(PAUSE, 'ann', 'bob')
     match.advance(10_000)
-    match.move('bob', 'pause')
+    match.move('ann', 'pause')
     match.advance(100_000)
-    for (const move of [1, 'resume', 'pause']) expect(() => match.move('ann', move)).toThrow('is paused')
+    for (const move of [1, 'resume', 'pause']) expect(() => match.move('bob', move)).toThrow('is paused')
 
-    match.move('bob', 'resume')
+    match.move('ann', 'resume')
     expect(match.timerAtMs).toBe(match.nowMs + 20_000)
     while (!match.endReason) match.move(Object(match.state).turn, 2)
     expect(match.result).toEqual({ loser: 'bob' })
@@ -469,6 +469,8 @@ describe('a pause', () => {
       match.advance(120_000)
     }
     expect(() => match.move('ann', 'pause')).toThrow('no pauses left')
+    match.move('bob', 'pause')
+    match.move('bob', 'resume')
 
     match.advance(30_000)
     expect(match.result).toEqual({ loser: 'ann' })
@@ -479,7 +481,14 @@ describe('a pause', () => {
     match.advance(29_000)
     match.move('bob', 'pause')
     match.move('bob', 'resume')
-    expect(match.timerAtMs).toBe(match.nowMs + 5_000)
+    expect(match.timerAtMs).toBe(match.nowMs + 30_000)
+  })
+
+  it('[RULES-810] does not protect a player who leaves', async () => {
+    const match = await start(PAUSE, 'ann', 'bob')
+    match.move('ann', 'pause')
+    match.leave('ann')
+    expect(match.result).toEqual({ loser: 'ann' })
   })
 })
 
@@ -487,14 +496,14 @@ describe('a deck from a database', () => {
   const cardsOf = (name: string) => Array.from({ length: 30 }, (_, index) => `${name}-card-${index}`)
   const deckOf = (userId: string) => ({ userId, cards: cardsOf(userId) })
 
-  /** Runs the recipe's server, whose database gives each user one deck, with the ID `<user ID>/1`. */
+  /** Runs the recipe's server, whose database gives each user a legal deck, `<user ID>/1`, and a huge one. */
   async function serveDecks(serverDiff?: string) {
     await using stack = new AsyncDisposableStack()
     const { folder } = stack.use(followGuide('docs/build/recipes.md', 'Load a deck from your database'))
     writeFileSync(
       join(folder, 'database.ts'),
       `export const findCards = async (userId, deckId) =>
-        deckId === userId + '/1' ? ${JSON.stringify(cardsOf('fire'))} : []`,
+        deckId === userId + '/1' ? ${JSON.stringify(cardsOf('fire'))} : deckId === 'huge' ? Array(300).fill('card') : []`,
     )
     if (serverDiff) applyDiff(join(folder, 'server.ts'), serverDiff)
 
@@ -507,7 +516,7 @@ describe('a deck from a database', () => {
 
   it('[RULES-810] is loaded by a real server, but only for its owner', async () => {
     await using game = await serveDecks()
-    for (const data of [{ deckId: 'bob/1' }, { deckId: [game.deckId] }, null])
+    for (const data of [{ deckId: 'bob/1' }, { deckId: 'huge' }, { deckId: [game.deckId] }, null])
       await expect(game.session.createLobby('duel', { data })).rejects.toMatchObject({ code: 'rejected' })
 
     const match = await game.session.createLobby('duel', { data: { deckId: game.deckId } })
@@ -541,6 +550,12 @@ describe('a deck from a database', () => {
   it('[RULES-810] loses the match if its owner has deleted it meanwhile', async () => {
     const match = await start(STORED_DECK, 'ann', 'bob')
     match.answer([deckOf('ann'), { userId: 'bob', cards: [] }])
+    expect(match.result).toEqual({ losers: ['bob'] })
+  })
+
+  it('[RULES-810] loses the match if its owner leaves while it loads', async () => {
+    const match = await start(STORED_DECK, 'ann', 'bob')
+    match.leave('bob')
     expect(match.result).toEqual({ losers: ['bob'] })
   })
 
