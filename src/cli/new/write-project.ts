@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ENV_FILE } from '../../platform/config/env.ts'
 import { version } from '../../platform/version.ts'
@@ -30,7 +30,7 @@ export function writeProject(folder: string, name: string): void {
   const isPublished = !existsSync(PACK_SCRIPT) && !existsSync(join(TEMPLATE, 'vendor'))
   writeManifest(join(folder, 'package.json'), name, isPublished)
   writeEnvFile(join(folder, ENV_FILE))
-  if (isUsersNodeTooOld()) writeFileSync(join(folder, '.npmrc'), NPMRC_FOR_OLD_NODE)
+  if (isUsersNodeTooOld()) hideEngineWarnings(folder)
 
   if (isPublished) removeVendorStep(join(folder, 'Dockerfile'))
   else vendorPackages(join(folder, 'vendor'))
@@ -62,6 +62,12 @@ function isUsersNodeTooOld(): boolean {
     "import('./scripts/pinned-node.js').then((node) => console.log(node.isNodeTooOld({ toRun: true })))"
   const { stdout } = spawnSync('node', ['--eval', check], { cwd: ROOT, encoding: 'utf8' })
   return stdout?.includes('true')
+}
+
+function hideEngineWarnings(folder: string): void {
+  writeFileSync(join(folder, '.npmrc'), NPMRC_FOR_OLD_NODE)
+  // The rest of the team may have a newer Node.
+  appendFileSync(join(folder, '.gitignore'), '/.npmrc\n')
 }
 
 function removeVendorStep(dockerfile: string): void {
