@@ -26,6 +26,8 @@ export function describeEventEn(event: ConsoleEvent): string {
     case 'playersLeft':
       return `${pluralize(event.players, 'player')} left`
     case 'killed':
+      // The count can be a few seconds old, so a count of 0 does not prove that the region was empty.
+      if (event.players === 0) return `${event.region} was killed`
       return `${event.region} was killed with ${pluralize(event.players, 'player')} online`
     case 'playersReconnected':
       return `${event.players === 1 ? `The demo player from ${event.region}` : `All ${event.players} demo players from ${event.region}`} reconnected; the longest interruption was ${formatDuration(event.longestPauseMs, 'ms', 's')}`
@@ -59,6 +61,7 @@ export function describeEventRu(event: ConsoleEvent): string {
     case 'playersLeft':
       return `${pluralFormRu(event.players, 'Отключился', 'Отключились')} ${playersRu(event.players)}`
     case 'killed':
+      if (event.players === 0) return `Регион ${event.region} остановлен`
       return `Регион ${event.region} остановлен (игроков онлайн: ${event.players})`
     case 'playersReconnected':
       return `${event.players === 1 ? `Демоигрок из ${event.region} переподключился` : `Все демоигроки из ${event.region} (${event.players}) переподключились`}; самый долгий перерыв — ${formatDuration(event.longestPauseMs, 'мс', 'с')}`

@@ -55,8 +55,8 @@ export function totalSessions(regions: readonly ConsoleRegion[]): number | undef
 }
 
 /**
- * Counts each region's sessions. A region updates its count of sessions less often than its count of players, so the
- * former is used only if the cluster has more sessions than players.
+ * Counts the sessions in each region that is not unavailable. The counts of players are more recent than those of
+ * sessions, so they take their place, unless some sessions have no connected player.
  */
 export function sessionsByRegion(regions: readonly ConsoleRegion[]): Map<string, number | undefined> {
   const available = regions.filter(({ status }) => status !== 'unavailable')
@@ -88,7 +88,7 @@ function followFailover(unavailable: readonly ConsoleRegion[]) {
   const failover = { relocated: 0, reconnecting: 0, destinations: new Set<string>() }
 
   for (const { players = 0, relocations = [], sessions = Infinity } of unavailable) {
-    // If a game has no sockets, its sessions relocate one by one, and the first of them is not a finished failover.
+    // Without sockets, nothing says how many players are active, so the failover ends only when no session remains.
     if (players === 0 && sessions > 0) continue
 
     const departed = sum(relocations.map((relocation) => relocation.sessions))

@@ -88,7 +88,10 @@ export class ClusterObserver {
       runGuarded(runtime, () => this.#countStrandedSessions())
   }
 
-  sessionsRelocated(): void {
+  /** Corrects the count until the next query, so that a session does not appear to have both left and remained. */
+  sessionsRelocated(from: string, sessions: number): void {
+    const stranded = this.#strandedSessions.get(from)
+    if (stranded !== undefined) this.#strandedSessions.set(from, Math.max(0, stranded - sessions))
     this.#countsExpireAtMs = 0
   }
 

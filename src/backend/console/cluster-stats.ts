@@ -164,14 +164,16 @@ export class ClusterStats {
   }
 
   /**
-   * Adds up each region's latest reports. If one of its servers falls silent, that server's players count again when
-   * they reconnect. If all of them do, the region keeps its last count, which is how many players have to fail over.
+   * Adds up each region's recent reports. The players of a silent server count again when they reconnect. A region that
+   * has failed keeps its last count instead, which is how many players have to fail over.
    */
-  playersByRegion(): Map<string, RegionPlayers> {
+  playersByRegion(failedRegions: readonly string[]): Map<string, RegionPlayers> {
     const result = new Map<string, RegionPlayers>()
     for (const [region, reports] of Map.groupBy(this.reports(), ({ report }) => report.region)) {
-      const newestAgeMs = Math.min(...reports.map(({ ageMs }) => ageMs))
-      const latest = reports.filter(({ ageMs }) => ageMs - newestAgeMs <= MAX_HEALTH_AGE_MS)
+      const silentMs = failedRegions.includes(region) ? Math.min(...reports.map(({ ageMs }) => ageMs)) : 0
+      const latest = reports.filter(({ ageMs }) => ageMs - silentMs <= MAX_HEALTH_AGE_MS)
+      if (latest.length === 0) continue
+
       result.set(region, {
         players: latest.reduce((sum, { report }) => sum + (report.connectedPlayers ?? 0), 0),
         relocations: [...(this.#relocations.get(region) ?? [])].map(([to, sessions]) => ({ to, sessions })),

@@ -186,7 +186,7 @@ export class ConsoleFeeds {
   #recordDemoEvent(event: DemoEvent): void {
     if (event.kind !== 'killed') return this.log.add(event)
 
-    const players = this.#deps.stats?.playersByRegion().get(event.region)?.players ?? 0
+    const players = this.#deps.stats?.playersByRegion([event.region]).get(event.region)?.players ?? 0
     this.log.add({ ...event, players })
   }
 
@@ -260,7 +260,8 @@ export class ConsoleFeeds {
 
   #buildClusterState(observed = this.#deps.observer.regions()): Cluster {
     const { identity, observer, stats } = this.#deps
-    const players = stats?.playersByRegion()
+    const failed = observed.flatMap(({ region, status }) => (status === 'unavailable' ? region : []))
+    const players = stats?.playersByRegion(failed)
     const regions = observed.map((summary) => ({ ...summary, ...players?.get(summary.region) }))
     return {
       server: identity,

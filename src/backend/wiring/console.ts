@@ -83,7 +83,7 @@ export function composeConsole(
   events.on('sessionsRelocated', (from, to, count) => {
     feeds.log.relocated(from, to, count)
     stats?.sessionsRelocated(from, to, count)
-    observer.sessionsRelocated()
+    observer.sessionsRelocated(from, count)
   })
   return {
     feeds,

@@ -90,11 +90,11 @@ describe("a region's players", () => {
     first.state.connectedPlayers = 3
     second.state.connectedPlayers = 4
     await advance(2_000)
-    expect(first.stats.playersByRegion().get('eu')?.players).toBe(7)
+    expect(first.stats.playersByRegion([]).get('eu')?.players).toBe(7)
 
     responders.delete('eu-2')
     await advance(6_000)
-    expect(first.stats.playersByRegion().get('eu')?.players).toBe(3)
+    expect(first.stats.playersByRegion([]).get('eu')?.players).toBe(3)
   })
 
   it('[CON-2183] are remembered after it fails, with only the relocations since its last report', async () => {
@@ -110,7 +110,9 @@ describe("a region's players", () => {
     await advance(MINUTE_MS)
     stats.sessionsRelocated('eu', 'us', 2)
 
-    expect(stats.playersByRegion().get('eu')).toEqual({
+    // If the region returns, those players have long been elsewhere.
+    expect(stats.playersByRegion([]).get('eu')).toBeUndefined()
+    expect(stats.playersByRegion(['eu']).get('eu')).toEqual({
       players: 3,
       relocations: [{ to: 'us', sessions: 3 }],
     })

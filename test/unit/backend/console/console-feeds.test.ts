@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { ANONYMOUS, type Caller } from '#src/platform/http/callers.ts'
 import { ConsoleFeeds, type ConsoleDeps, MAX_CONSOLES } from '#src/backend/console/console-feeds.ts'
 import { ClusterObserver } from '#src/backend/console/cluster-observer.ts'
+import type { ClusterStats } from '#src/backend/console/cluster-stats.ts'
 import type { RegionInstance } from '#src/backend/regions/region.ts'
 import type { Runtime } from '#src/base/runtime-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
@@ -42,6 +43,35 @@ function createConsole(deps: Partial<ConsoleDeps> = {}) {
 }
 
 describe('the console feed', () => {
+  it('[CON-2183] subtracts relocated sessions from an unavailable region before the store is queried again', async () => {
+    const { runtime, advance } = manualRuntime()
+    const observer = createObserver([regionServer('us')], runtime)
+    const sessionsInEu = () => observer.regions().find(({ region }) => region === 'eu')?.sessions
+    expect(sessionsInEu()).toBeUndefined()
+    observer.poll()
+    await advance(0)
+    expect(sessionsInEu()).toBe(3)
+
+    observer.sessionsRelocated('eu', 2)
+    expect(sessionsInEu()).toBe(1)
+  })
+
+  it('[CON-648] does not count the players of an unavailable region as connected', async () => {
+    const withPlayers = (players: number) => ({ players, relocations: [] })
+    const stats = {
+      playersByRegion: () => new Map(Object.entries({ eu: withPlayers(3), us: withPlayers(4) })),
+      audit: () => ({ checked: 0, lost: [], servers: 2 }),
+      matchStats: () => ({}),
+    } as unknown as ClusterStats
+    const { open, advance, servers } = createConsole({ stats })
+    const page = await open()
+    expect(page.take('cluster')).toMatchObject([{ cluster: { connectedPlayers: 7 } }])
+
+    servers.shift()
+    await advance(1_000)
+    expect(page.take('cluster').at(-1)).toMatchObject({ cluster: { connectedPlayers: 4 } })
+  })
+
   it('[CON-1] sends the full state first, and then only changes', async () => {
     const { open, advance, servers } = createConsole()
     const page = await open()

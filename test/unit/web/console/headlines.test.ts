@@ -200,6 +200,7 @@ describe("the console's messages", () => {
     { atMs: 0, kind: 'playersJoined', players: { eu: 12, us: 12 } },
     { atMs: 0, kind: 'playersLeft', players: 24 },
     { atMs: 0, kind: 'killed', region: 'eu', players: 12 },
+    { atMs: 0, kind: 'killed', region: 'eu', players: 0 },
     { atMs: 0, kind: 'playersReconnected', region: 'eu', players: 12, longestPauseMs: 360 },
   ]
 
