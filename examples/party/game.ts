@@ -1,5 +1,5 @@
 // One game of Moles. Everyone knows the secret word except two moles. In each round, the players say a clue aloud and
-// vote someone out. The crew wins by catching both moles, and loses after two rounds that catch none.
+// vote someone out. The crew wins by catching both moles, and loses after two votes that catch none.
 import type { RulesSecret } from 'gamemesh'
 import { TOPICS } from './topics.ts'
 
@@ -42,10 +42,18 @@ export function countVotes(game: Game) {
   const seats = activeSeats(game)
   const votesFor = ({ userId }: Seat) => seats.filter(({ suspectId }) => suspectId === userId).length
   const [first, second] = seats.toSorted((a, b) => votesFor(b) - votesFor(a))
+  const isTie = votesFor(first) === votesFor(second)
 
-  if (votesFor(first) > votesFor(second)) return eliminate(game, first, 'was voted out')
-  game.announcement = 'The vote was a tie.'
-  endRound(game, { isMiss: true })
+  if (isTie || first.role === 'crew') game.missesLeft -= 1
+  if (isTie) game.announcement = 'The vote was a tie.'
+  else eliminate(game, first, 'was voted out')
+
+  if (game.missesLeft === 0) game.winner = 'mole'
+  clearVotes(game)
+}
+
+export function clearVotes(game: Game) {
+  for (const seat of game.seats) seat.suspectId = null
 }
 
 export function eliminate(game: Game, seat: Seat, reason: string) {
@@ -54,13 +62,6 @@ export function eliminate(game: Game, seat: Seat, reason: string) {
 
   const [first, ...others] = activeSeats(game)
   if (others.every(({ role }) => role === first.role)) game.winner = first.role
-  endRound(game, { isMiss: seat.role === 'crew' })
-}
-
-function endRound(game: Game, { isMiss }: { isMiss: boolean }) {
-  if (isMiss) game.missesLeft -= 1
-  if (game.missesLeft === 0) game.winner = 'mole'
-  for (const seat of game.seats) seat.suspectId = null
 }
 
 /** The TV and the players who wait for the next game have no role, so they see no secrets. */

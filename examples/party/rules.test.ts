@@ -72,7 +72,7 @@ test('a mole who leaves during a vote is caught, and the game continues', async 
   for (const voter of [...crew, moles[1]]) vote(voter, moles[0])
   room.leave(moles[0])
   assert.partialDeepStrictEqual(room.view('tv').game, {
-    announcement: `${moles[0]} left, and was a mole.`,
+    announcement: `${moles[0]} left, and was a mole. Vote again.`,
     missesLeft: 1,
     winner: null,
   })
@@ -82,14 +82,12 @@ test('a mole who leaves during a vote is caught, and the game continues', async 
   assert.equal(room.view('tv').game?.winner, 'crew')
 })
 
-test('a crew member who leaves costs the crew a miss, as if they had been voted out', async () => {
+test('a crew member who leaves does not cost the crew its last miss', async () => {
   const { room, vote, crew, moles } = await startGame()
-  for (const voter of [...moles, crew[1]]) vote(voter, crew[0])
+  room.advance(90_000)
+  vote(crew[1], moles[0])
   room.leave(crew[0])
   assert.partialDeepStrictEqual(room.view('tv').game, { missesLeft: 1, winner: null })
-
-  room.leave(crew[1])
-  assert.equal(room.view('tv').game?.winner, 'mole')
 })
 
 test('a whisper reaches only the moles', async () => {

@@ -1,7 +1,16 @@
 // The room. It is one Gamemesh match that lasts all evening, and each game is a part of its state.
 import type { RulesContext, RulesEvent, RulesOutcome, RulesPlayer } from 'gamemesh'
 import { z } from 'zod'
-import { activeSeat, activeSeats, countVotes, deal, eliminate, gameSecrets, viewGame } from './game.ts'
+import {
+  activeSeat,
+  activeSeats,
+  clearVotes,
+  countVotes,
+  deal,
+  eliminate,
+  gameSecrets,
+  viewGame,
+} from './game.ts'
 import type { Game, Person } from './game.ts'
 import { MAX_MESSAGE_LENGTH, MAX_NAME_LENGTH, MAX_PLAYERS, MIN_PLAYERS } from './limits.ts'
 
@@ -96,9 +105,11 @@ function leave(state: State, leaverId: string, context: RulesContext): Outcome {
   const seat = game && activeSeat(game, leaverId)
   if (!seat) return { state }
 
-  // Leaving counts as being voted out, so nobody can escape a vote that way. Everyone then votes again, because
-  // returning only the votes for this player would reveal who had cast them.
+  // Votes for this player would be wasted, and could leave a tie that costs the crew the game. Everyone votes again,
+  // because returning only those votes would reveal who had cast them.
   eliminate(game, seat, 'left')
+  clearVotes(game)
+  if (!game.winner) game.announcement += ' Vote again.'
   return startRound(state, context)
 }
 
