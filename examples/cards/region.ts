@@ -19,11 +19,16 @@ export function showRegion(session: GameSession<Cards>, server: Server) {
   }
 
   session.on('connection', ({ status }) => {
+    const wasLive = document.body.dataset['connection'] === 'live'
     document.body.dataset['connection'] = status
     if (status === 'live') return showLabel()
 
-    lostRegion = session.region
     element('connection').textContent = 'Reconnecting…'
+    if (!wasLive) return
+
+    // Another server takes the player at once, but needs a few seconds to confirm that the region has failed.
+    lostRegion = session.region
+    showNotice(`The connection to region ${lostRegion} was interrupted. Your game is saved.`, 'failover')
   })
   session.on('moved', ({ from, to, pausedMs }) => {
     showLabel()

@@ -19,6 +19,8 @@ const MAX_MISSES = 3
 const SUITS = ['spades', 'hearts', 'clubs', 'diamonds']
 const RANKS = '2 3 4 5 6 7 8 9 10 J Q K A'.split(' ')
 const CARDS = SUITS.flatMap((suit) => RANKS.map((rank) => `${rank} of ${suit}`))
+/** No player can have an ID that starts with this, because a user ID cannot contain a tab. */
+const COMPUTER = '\tComputer'
 const NO_SEAT = { error: 'You have no seat.' }
 
 /** @type {(state: State | null, event: import('gamemesh').RulesEvent, context: Context) => Outcome} */
@@ -101,7 +103,7 @@ function onStart(context) {
   const state = { seats: [], deck: [...CARDS], pile: [], suit: '', turn: '', deadlineMs: 0 }
   for (const { userId } of context.players) addSeat(state, { userId }, context)
   // A player who found no opponent plays the computer, whose seat stays open for the next player.
-  if (state.seats.length === 1) addSeat(state, { userId: computerId(1), isOpen: true }, context)
+  if (state.seats.length === 1) addSeat(state, { userId: COMPUTER, isOpen: true }, context)
 
   drawInto(state, state.pile, 1, context)
   state.suit = suitOf(state.pile[0])
@@ -219,21 +221,13 @@ function addSeat(state, owner, context) {
 
 /** @type {(state: State, seat: Seat, log?: Log) => Outcome} */
 function seatComputer(state, seat, log = []) {
-  const userId = computerId(state.seats.indexOf(seat))
+  const userId = `${COMPUTER} ${state.seats.indexOf(seat) + 1}`
   handOver(state, seat, { userId, isOpen: true, leftBy: seat.userId })
   if (state.seats.some(({ isOpen }) => !isOpen)) return keepPlaying(state, log)
 
   // Without a result, the match would end as abandoned, and the last player could avoid a loss by leaving.
   const leader = state.seats.reduce((best, other) => (other.hand.length < best.hand.length ? other : best))
   return { state, log, result: { winner: leader.userId } }
-}
-
-/**
- * No player can have this ID, because a user ID cannot contain a tab.
- * @param {number} seatIndex
- */
-function computerId(seatIndex) {
-  return `\tComputer ${seatIndex + 1}`
 }
 
 /**

@@ -56,9 +56,15 @@ it('[GAME-2184, GAME-2185, GAME-2186, CON-2182, CON-2183] one visitor plays the 
   const hand = await readHand(game)
   await takeScreenshots([game, overview], 'first-visit-playing')
 
+  await game.evaluate(`{
+    const notice = document.getElementById('notice')
+    window.notices = []
+    new MutationObserver(() => notices.push(notice.textContent)).observe(notice, { childList: true })
+  }`)
   await click(overview, `Kill region ${region} (1 player)`)
 
   await game.getByText(`Region ${region} failed. Your game continues in region ${otherRegion}.`).waitFor()
+  expect(await game.evaluate('notices[0]')).toContain(`The connection to region ${region} was interrupted.`)
   expect(await readHand(game)).toEqual(expect.arrayContaining(hand))
   await headline
     .getByText(`${region} is unavailable. 1 player relocated to region ${otherRegion}.`, { exact: true })
@@ -68,7 +74,7 @@ it('[GAME-2184, GAME-2185, GAME-2186, CON-2182, CON-2183] one visitor plays the 
   await takeScreenshots([game, overview], 'first-visit-failover')
 
   await click(game, 'Draw')
-  await status(game, /Computer 2 (played|drew)/)
+  await status(game, /Computer (played|drew)/)
 
   const secondTab = await openGame()
   await status(game, 'joined the game')

@@ -62,11 +62,11 @@ describe('the card game', () => {
 
   it('[GAME-2184] gives a lone player a computer, whose seat the next player takes', async () => {
     const game = await start(['ann'])
-    expect(game.view('ann').opponents).toEqual([{ userId: '\tComputer 2', isOpen: true, cards: 5 }])
+    expect(game.view('ann').opponents).toEqual([{ userId: '\tComputer', isOpen: true, cards: 5 }])
 
     game.move('ann', 'draw')
     runOutOfTime(game)
-    expect(game.state.last?.userId).toBe('\tComputer 2')
+    expect(game.state.last?.userId).toBe('\tComputer')
 
     game.join('bob')
     expect(userIdsOf(game.state.seats)).toEqual(['ann', 'bob'])
