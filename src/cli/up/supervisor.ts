@@ -35,6 +35,8 @@ export async function superviseServers(
   const { servers, dataDir, program } = local
   const args = program === undefined ? [ENTRY, 'serve'] : [...REGISTER_ARGS, program]
   const logs = openLogs(local)
+  // A region that was killed in an earlier run would otherwise be killed again, right after the cluster is ready.
+  for (const { name } of servers) rmSync(downFile(dataDir, name), { force: true })
   /** The most recent server message that was printed to the terminal. */
   let last = { name: '', text: '' }
   const supervised = servers.map(({ name, url, environment }, index) => {

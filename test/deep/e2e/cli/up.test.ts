@@ -102,7 +102,7 @@ async function sendSampleRequest(gamemesh: Running): Promise<SessionBody> {
 const it = itNeeding('Linux')
 
 describe('gamemesh up', () => {
-  it("[CLI-2, CLI-8] serves the banner's sample request, stops cleanly on Ctrl-C, keeps the session, and stops all servers if it is killed", async () => {
+  it("[CLI-2, CLI-7, CLI-8] serves the banner's sample request, stops cleanly on Ctrl-C, keeps the session, and stops all servers if it is killed", async () => {
     const gamemesh = await runUntilReady('up')
     const session = await sendSampleRequest(gamemesh)
     expect(session).toMatchObject({ user_id: 'alice', region: 'eu', status: 'active' })
@@ -119,7 +119,9 @@ describe('gamemesh up', () => {
       `us-${port + 2}.log`,
     ])
 
+    writeFileSync(join(folder, 'data', 'eu.down'), '')
     const restarted = await runUntilReady('up')
+    expect(readdirSync(join(folder, 'data'))).not.toContain('eu.down')
     expect(await post('/game/start', { user_id: 'alice', region: 'eu' })).toEqual(session)
     const orphans = serverPids(restarted.pid)
     restarted.signal('SIGKILL')
