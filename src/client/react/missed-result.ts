@@ -2,13 +2,15 @@
 // reload, but not on every later visit. The browser therefore remembers the last result that it has shown, and so does
 // the tab that showed it. Without storage, the result appears on every visit until the next search.
 import type { GameSession, GameTypes, Match } from '../index.ts'
-import { hasLeft } from '../match-snapshot.ts'
 import { loadItem, saveItem } from '../storage.ts'
 
 const storageKey = (userId: string) => `gamemesh result ${userId}`
 
-/** Returns the player's last match, unless only another tab has shown its result. Call `fetchMatch()` first. */
-export function findMissedResult<Game extends GameTypes>(
+/**
+ * Returns the player's last match if this browser has not shown its result yet, or has shown it in this tab. Call
+ * `fetchMatch()` first.
+ */
+export function findResultToShow<Game extends GameTypes>(
   session: GameSession<Game>,
 ): Match<Game> | undefined {
   const { lastMatch, userId } = session
@@ -24,7 +26,7 @@ export function markSeenAtEnd(match: Match, userId: string): void {
   }
 
   // A listener on an ended match would clear `session.match` before the app's own code has read it.
-  if (match.status === 'ended' || hasLeft(match, userId)) markSeen()
+  if (match.ended) markSeen()
   else match.on('ended', markSeen)
 }
 

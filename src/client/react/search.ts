@@ -49,7 +49,9 @@ export function followSearch<Game extends GameTypes>(
   function cancel() {
     if (status() !== 'searching') return
 
+    // After a reload, there is no call of `play()` to abort.
     if (!request) void send(() => session.cancelSearch())
+    // This cancels a call of `play()`. For either call, it changes the status to `canceling`.
     request?.abort()
     report()
   }

@@ -15,17 +15,16 @@ const CHANGING_FIELDS = [
   'host',
   'away',
   'left',
+  'ended',
 ] as const
 
 type ChangingFields<Game extends GameTypes> = Pick<Match<Game>, (typeof CHANGING_FIELDS)[number]>
 
 /**
- * What `useMatch()` returns: the fields of a `Match` that can change, and the latest values of its events. `ended`,
- * `server` and `rematch` are undefined until their event fires.
+ * What `useMatch()` returns: the fields of a `Match` that can change, and the latest values of its events. `server`
+ * and `rematch` are undefined until their event fires.
  */
 export interface MatchFields<Game extends GameTypes = GameTypes> extends ChangingFields<Game> {
-  /** Set once the match is over for this player, which includes leaving it. */
-  readonly ended?: MatchEvents<Game>['ended']
   /** The game server to connect to. */
   readonly server?: MatchEvents<Game>['server'] | undefined
   /** The other players who are waiting for a rematch. */
@@ -67,7 +66,7 @@ function createMatchStore<Game extends GameTypes>(match: Match<Game>) {
       match.on('placing', () => update({ server: undefined })),
       match.on('server', (server) => update({ server })),
       match.on('roster', ({ startError }) => update({ startError })),
-      match.on('ended', (ended) => update({ ended })),
+      match.on('ended', () => update()),
       match.on('rematch', (rematch) => update({ rematch })),
     ]
     return () => removers.forEach((remove) => remove())

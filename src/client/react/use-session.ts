@@ -1,7 +1,7 @@
 import { useEffect, useRef } from 'react'
 import { errorWithCause } from '../errors.ts'
 import { connect, type GameSession, type GameTypes, type Match, type TokenSource } from '../index.ts'
-import { findMissedResult, markSeenAtEnd } from './missed-result.ts'
+import { findResultToShow, markSeenAtEnd } from './missed-result.ts'
 import { followSearch, NO_SEARCH, type Search } from './search.ts'
 import { useSubscription } from './use-subscription.ts'
 
@@ -22,8 +22,8 @@ export interface SessionResult<Game extends GameTypes = GameTypes> {
   readonly session: GameSession<Game> | undefined
   /**
    * The player's latest live match or lobby. It is `undefined` while it is not known yet, and `null` if the player has
-   * none. A match stays set after it ends or the player leaves it, so that you can show the result. It is also set
-   * after a reload of that tab, and if it ended while the player was away.
+   * none. A match stays set after it ends or the player leaves it, so that you can show the result. That result
+   * survives a reload. If a match ends while the player is away, their next visit starts with that match.
    */
   readonly match: Match<Game> | null | undefined
   /** Starts and cancels the search for a match, and says whether the player is waiting. */
@@ -86,7 +86,7 @@ export function useSession<Game extends GameTypes = GameTypes>(
         update({ session, match: match ?? null })
         if (match) markSeenAtEnd(match, session.userId)
       }
-      show(session.match ?? findMissedResult(session))
+      show(session.match ?? findResultToShow(session))
       session.on('match', show)
     },
     [String(urls), login?.userId],

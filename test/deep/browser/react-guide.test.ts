@@ -48,18 +48,21 @@ const click = (page: Page, name: string) => page.getByRole('button', { name, exa
 
 async function openPage(): Promise<Page> {
   const context = await browser.newContext()
-  await context.addInitScript(`new MutationObserver(() => (window.sawMenu ||= !!document.querySelector('a')))
-    .observe(document, { childList: true, subtree: true })`)
+  await context.addInitScript(`
+    window.screens = []
+    new MutationObserver(() => screens.push(document.querySelector('main')?.textContent ?? ''))
+      .observe(document, { childList: true, subtree: true, characterData: true })`)
   const page = await context.newPage()
   await page.goto(url)
   return page
 }
 
-/** Checks that the page returns to a screen without showing the menu first. */
+/** Checks that the page returns to a screen without showing the menu or any other screen first. */
 async function reload(page: Page, text: string): Promise<void> {
   await page.reload()
   await sees(page, text)
-  expect(await page.evaluate('sawMenu')).toBe(false)
+  const screens = await page.evaluate<string[]>('screens')
+  expect(screens.filter((screen) => screen !== '' && !screen.includes(text))).toEqual([])
 }
 
 /** Closes the tab, and returns a function that visits the game again in the same browser. */
@@ -116,7 +119,8 @@ it('[DOC-2143] a match and its result survive a reload, a missed result appears 
 
   const thirdVisit = await (await closeTab(secondVisit))()
   await click(thirdVisit, 'Play')
-  await click(winner, 'Play again')
+  await winner.getByRole('link', { name: 'pass and play' }).waitFor()
+  await click(winner, 'Play')
   await inTurnOrder(winner, thirdVisit)
   expect(await winner.getByText('X', { exact: true }).count()).toBe(0)
 })
@@ -149,4 +153,19 @@ it('[DOC-2144] two players share a device through reloads, play again, and repla
   await page.reload()
   await click(page, 'New game')
   await sees(page, 'Pass the device')
+})
+
+it('[DOC-2144] a browser that blocks storage still reaches the menu, and plays without saving', async () => {
+  const page = await openPage()
+  await page.addInitScript(`Object.defineProperty(window, 'localStorage', {
+    get() { throw new DOMException('Denied', 'SecurityError') }
+  })`)
+  await page.reload()
+
+  await page.getByRole('link', { name: 'pass and play' }).click()
+  await click(page, 'New game')
+  await sees(page, 'Pass the device')
+
+  await page.getByRole('link', { name: 'Menu' }).click()
+  await button(page, 'Play').waitFor()
 })

@@ -124,7 +124,7 @@ it('[CLIENT-1840] useMatch renders a match from its lobby to its rematch', async
   await table.until({ ended: { result: 'draw' }, rematch: { userIds: ['fay'] } })
 
   table.rerender(await match.rematch())
-  expect(table.results.at(-1)).not.toHaveProperty('ended')
+  expect(table.results.at(-1)).toHaveProperty('ended', undefined)
 })
 
 it('[CLIENT-1841] useSession reports no match only once it knows that there is none', async () => {

@@ -148,6 +148,32 @@ it('[CLIENT-2140, CLIENT-2145] a lobby is not a search, and only a player who wa
   expect(ivy.results.filter(({ search }) => search.status !== 'idle')).toEqual([])
 })
 
+it('[CLIENT-2140] without React, a late listener learns of the search, and the session can cancel it', async () => {
+  using kim = await openTab('kim')
+  kim.search.start('game', { pool: 'kim' })
+  await kim.untilQueued()
+
+  const nextEvent = () => new Promise((resolve) => kim.session.on('search', resolve))
+  expect(await nextEvent()).toEqual({ isWaiting: true, error: undefined })
+  await kim.session.cancelSearch()
+  expect(await nextEvent()).toEqual({ isWaiting: false, error: undefined })
+})
+
+it('[CLIENT-2145] `lastMatch` is set only once a lobby has started, and `cancelSearch` never leaves a match', async () => {
+  using lea = await openTab('lea')
+  using max = await openTab('max')
+  const match = await lea.session.createLobby('game')
+  await max.session.joinLobby(String(match.code))
+  expect(lea.session.lastMatch).toBeUndefined()
+
+  await match.start()
+  await eventually('the ticket shows the start', () => lea.session.lastMatch === match)
+
+  const network = interceptCancel((send) => send())
+  await lea.session.cancelSearch()
+  expect(network.mock.calls.filter(([, init]) => init?.method === 'DELETE')).toEqual([])
+})
+
 it('[CLIENT-2142] the hooks render on a server without a request', () => {
   const network = jest.spyOn(globalThis, 'fetch')
   function App() {
