@@ -66,11 +66,13 @@ export async function openCassandraSessionStore(
   const serverRegistry = new CassandraServerRegistry(checks.client, keyspace, levels)
   let pendingSteps: readonly SchemaStep[]
   try {
-    // Check the cluster before migrating, because the migration cannot finish if the replication does not match the
-    // cluster.
+    // Check the cluster before migrating, so that a rejected server changes nothing. The migration also cannot finish
+    // if the replication does not match the cluster.
     const cluster = await describeCluster(data, options, runtime)
     logClusterFindings(cluster, log)
     rejectUnmetLevel(cluster)
+    const dataCenters = cluster.nodes.map((node) => node.dataCenter)
+    checkSerialLevel(options, replicaDataCenters(cluster.replication, dataCenters))
     if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
     pendingSteps = await schema.prepare(async () => {
       const readClock = () => readStoreClock(serverRegistry, runtime)
@@ -80,8 +82,6 @@ export async function openCassandraSessionStore(
       else log.warn("failed to read Cassandra's clock; starting with this machine's time")
       await initSettings(settings, options)
     })
-    const dataCenters = client.hosts.values().map((host) => host.datacenter)
-    checkSerialLevel(options, replicaDataCenters((await schema.replication()) ?? {}, dataCenters))
   } catch (error) {
     await connection.close()
     throw error

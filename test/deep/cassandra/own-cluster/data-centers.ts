@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { inTime, runtime, TIMEOUT_MS } from '#support/cassandra/keyspaces.ts'
 import { start } from '#support/sites/scenarios/play.ts'
-import { open, READ_ATTEMPTS, rig, SETTINGS, usedBy } from '#support/sites/scenarios/shared-rig.ts'
+import { admin, open, READ_ATTEMPTS, rig, SETTINGS, usedBy } from '#support/sites/scenarios/shared-rig.ts'
 
 const STARTS = 50
 
@@ -50,6 +50,30 @@ export function dataCenterTests(): void {
       } finally {
         await store.close()
       }
+    })
+
+    it('[CAS-9] is rejected before a sessions table is adopted', async () => {
+      // The test uses one node, so that it need not wait for the others to learn about the keyspace.
+      const address = rig.node('eu').host
+      const cql = (query: string) => admin.execute(query, [], { host: admin.hosts.get(address) })
+      await cql(
+        "CREATE KEYSPACE legacy WITH replication = {'class': 'NetworkTopologyStrategy', 'replication_factor': 1}",
+      )
+      await cql(
+        'CREATE TABLE legacy.sessions (session_id text PRIMARY KEY, user_id text, region text, started_at timestamp, status text)',
+      )
+
+      const opening = open({
+        contactPoints: [address],
+        keyspace: 'legacy',
+        serialConsistency: 'LOCAL_SERIAL',
+        // This setting applies only to a new keyspace, so it must not hide the problem.
+        replication: { class: 'NetworkTopologyStrategy', eu: 1 },
+      })
+
+      await expect(opening).rejects.toThrow('LOCAL_SERIAL is not safe in keyspace legacy')
+      const { rows } = await cql("SELECT * FROM system_schema.columns WHERE keyspace_name = 'legacy'")
+      expect(rows).toHaveLength(5)
     })
   })
 

@@ -88,14 +88,18 @@ export function consistencyLevels(
   }
 }
 
-/** Returns the data centers that hold replicas. With `SimpleStrategy`, every known data center can hold replicas. */
+/**
+ * Returns the data centers that hold replicas. Every known data center can hold them with `SimpleStrategy`, or if the
+ * settings for a new keyspace have a default factor, as in `NetworkTopologyStrategy:3`.
+ */
 export function replicaDataCenters(
-  replication: Readonly<Record<string, string>>,
+  replication: Readonly<Record<string, string | number>>,
   known: readonly string[],
 ): string[] {
-  const { class: strategy = '', ...factors } = replication
-  if (!strategy.endsWith('NetworkTopologyStrategy')) return [...new Set(known)].sort()
-  return Object.keys(factors).filter((name) => Number.parseInt(factors[name] ?? '0', 10) > 0)
+  const { class: strategy, ...factors } = replication
+  if (!String(strategy).endsWith('NetworkTopologyStrategy') || 'replication_factor' in factors)
+    return [...new Set(known)].sort()
+  return Object.keys(factors).filter((name) => Number.parseInt(String(factors[name]), 10) > 0)
 }
 
 /**

@@ -63,6 +63,12 @@ describe('LOCAL_SERIAL', () => {
     ).toThrow('replicated to eu, us')
   })
 
+  it('[CAS-9] is rejected for a new keyspace whose default factor applies to two data centers', () => {
+    const replication = { class: 'NetworkTopologyStrategy', replication_factor: 3 }
+    const holders = replicaDataCenters(replication, ['us', 'eu'])
+    expect(() => checkSerialLevel(options, holders)).toThrow('replicated to eu, us')
+  })
+
   it('[CAS-9] is accepted with one data center, or with CASSANDRA_SERIAL_SINGLE_DC', () => {
     const one = replicaDataCenters({ class: 'NetworkTopologyStrategy', eu: '3', us: '0' }, ['eu', 'us'])
     expect(() => checkSerialLevel(options, one)).not.toThrow()
