@@ -1,14 +1,15 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type cassandra from 'cassandra-driver'
+import cassandra from 'cassandra-driver'
 import { v4, validate as isUuid } from 'uuid'
 import { signPlayerToken } from '#src/backend/auth/player-tokens.ts'
 import type { SessionEvent } from '#src/backend/index.ts'
-import { connect } from '#src/backend/storage/cassandra/connection/connect.ts'
+import { connect, type Connection } from '#src/backend/storage/cassandra/connection/connect.ts'
 import { consistencyLevels } from '#src/backend/storage/cassandra/connection/levels.ts'
 import { MAX_DELETED_PER_BATCH } from '#src/backend/storage/cassandra/deletion/session-deleter.ts'
 import { CassandraStartError } from '#src/backend/storage/cassandra/options.ts'
 import { Schema } from '#src/backend/storage/cassandra/schema/schema.ts'
+import { AdoptedRows } from '#src/backend/storage/cassandra/sessions/adopted-rows.ts'
 import { DriverTables } from '#src/backend/storage/cassandra/sessions/driver-tables.ts'
 import { SessionRepository } from '#src/backend/storage/cassandra/sessions/session-repository.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
@@ -20,7 +21,9 @@ import { Server } from '#support/contract/contract-servers.ts'
 import { eventually } from '#support/eventually.ts'
 import { noStoreEvents } from '#support/no-events.ts'
 import { readCassandraRows, tablesContaining } from '#support/stored-rows.ts'
-import { newStart } from './intercepted-servers.ts'
+import { delayStatements, type Intercept, interceptClient, newStart } from './intercepted-servers.ts'
+
+const { consistencies } = cassandra.types
 
 const COLUMNS = 'session_id text PRIMARY KEY, user_id text, region text, started_at timestamp, status text'
 const CREATE_TABLE = `CREATE TABLE IF NOT EXISTS KS.sessions (${COLUMNS})`
@@ -227,14 +230,17 @@ describe('an active row of an adopted table', () => {
   let keyspace: TestKeyspace
   let cluster: InProcessCluster
   let servers: [InProcessServer, InProcessServer]
+  let connection: Connection
 
   beforeAll(async () => {
     keyspace = await foreignKeyspace(`${CREATE_TABLE} WITH default_time_to_live = 86400`, CREATE_INDEX)
     cluster = new InProcessCluster({ ...keyspace.env, PLAYER_KEY })
     const options = { onSessionEvent: (event: SessionEvent) => events.push(event) }
     servers = [await cluster.addServer({}, options), await cluster.addServer({}, options)]
+    connection = await connect(keyspace.options, runtime, silentLogger)
   })
   afterAll(async () => {
+    await connection.close()
     await cluster.close()
     await keyspace.drop()
   })
@@ -252,6 +258,18 @@ describe('an active row of an adopted table', () => {
 
   const read = async ({ session_id }: typeof ACTIVE, columns = '*') =>
     (await keyspace.cql(`SELECT ${columns} FROM KS.sessions WHERE session_id = ?`, [session_id]))[0]
+
+  /** Exits the row as a server does that commits its other writes only in its own data center. */
+  function exitThrough(intercept: Intercept, { session_id }: typeof ACTIVE) {
+    const levels = consistencyLevels({ ...keyspace.options, consistency: 'LOCAL_QUORUM' }, () => true)
+    const rows = new AdoptedRows(
+      interceptClient(connection.client, intercept),
+      keyspace.name,
+      levels,
+      runtime,
+    )
+    return inTime(TIMEOUT_MS, (deadline) => rows.exit(session_id, Date.now(), deadline))
+  }
 
   it.each([
     ['ordinary values', {}, 'TTL 0'],
@@ -289,6 +307,23 @@ describe('an active row of an adopted table', () => {
 
     const stored = await read(row)
     expect(exits.map((result) => result?.exitedAtMs)).toEqual(Array(4).fill(stored?.['exited_at'].getTime()))
+  })
+
+  it('[CAS-2120] gets the time of an earlier exit that a quorum read does not see yet', async () => {
+    const row = await insertRow()
+    const { body } = await exit(row)
+    const staleRow = { ...(await read(row)), status: 'active', exited_at: null, written_at: 1n }
+    let writes = 0
+
+    const result = await exitThrough(async (query, send, { consistency }) => {
+      if (query.startsWith('UPDATE')) writes += 1
+      // The replicas catch up after a second write, so that an exit that keeps retrying still ends.
+      const isStale = query.startsWith('SELECT') && consistency !== consistencies.serial && writes < 2
+      return isStale ? ({ rows: [staleRow] } as never) : send()
+    }, row)
+
+    expect(result?.exitedAtMs).toBe(Date.parse(body.exited_at))
+    expect(writes).toBe(1)
   })
 
   it('[CAS-2120] keeps its own TTL when it exits, whatever the default of the table is', async () => {
@@ -336,6 +371,41 @@ describe('an active row of an adopted table', () => {
     expect(await read(row)).toMatchObject({ status: 'active', exited_at: null })
     expect((await exit(row)).status).toBe(200)
     expect(await exitAsStranger()).toEqual(unknown)
+  })
+
+  it('[CAS-2123] is never confused with a Gamemesh row, even one whose session does not exist', async () => {
+    const row = await insertRow({ version: 1 })
+    const before = await read(row)
+
+    expect((await exit(row)).status).toBe(404)
+    expect(await read(row)).toEqual(before)
+  })
+
+  it('[CAS-2124] stays deleted if its user is erased during its exit', async () => {
+    const row = await insertRow()
+    const { intercept, reached, release } = delayStatements(/^UPDATE/)
+    const exiting = exitThrough(intercept, row)
+    await reached
+
+    await callApi(servers[0], `DELETE /api/users/${row.user_id}`, undefined, await cluster.operatorToken())
+    release()
+
+    expect(await exiting).toBeUndefined()
+    expect(await read(row)).toBeUndefined()
+  })
+
+  it('[CAS-2124] exits at a quorum of all data centers, so that an erasure in any of them sees the exit', async () => {
+    const writeLevels = new Set<unknown>()
+
+    await exitThrough(
+      (query, send, { consistency }) => {
+        if (query.startsWith('UPDATE')) writeLevels.add(consistency)
+        return send()
+      },
+      await insertRow(),
+    )
+
+    expect(writeLevels).toEqual(new Set([consistencies.quorum]))
   })
 
   it('[DEL-1540] is deleted completely by an erasure after its exit', async () => {
@@ -466,9 +536,19 @@ describe('any other foreign table', () => {
     const before = await readSchema(keyspace)
 
     await expect(keyspace.open()).rejects.toThrow(
-      `has a ${rejected} table that Gamemesh did not create, and was not changed; set CASSANDRA_KEYSPACE`,
+      `has a ${rejected} table that Gamemesh did not create, and was not changed; set CASSANDRA_KEYSPACE to a new ` +
+        `name. Gamemesh can adopt only this table: sessions (${COLUMNS}). To keep your sessions`,
     )
     expect(await readSchema(keyspace)).toEqual(before)
+  })
+
+  it('[CAS-1544] is rejected without advice about sessions if the keyspace has no sessions table', async () => {
+    await keyspace.cql('CREATE TABLE KS.players (id text PRIMARY KEY)')
+    await using _ = { [Symbol.asyncDispose]: async () => void (await keyspace.cql('DROP TABLE KS.players')) }
+
+    await expect(keyspace.open()).rejects.toThrow(
+      /has a players table .*; set CASSANDRA_KEYSPACE to a new name$/,
+    )
   })
 
   it.each([

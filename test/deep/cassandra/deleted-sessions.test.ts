@@ -86,7 +86,8 @@ describe('an erasure', () => {
     const lastStep = delayStatements(/^DELETE FROM \w+\.user_sessions/)
     const { userId, sessionId, startedAtMs } = (await open().start(newStart())).session
     const eraser = open({
-      intercept: (query, send) => intercept(query, () => lastStep.intercept(query, send)),
+      intercept: (query, send, options) =>
+        intercept(query, () => lastStep.intercept(query, send, options), options),
     })
     const erasure = eraser.eraseUser(userId)
     await reached

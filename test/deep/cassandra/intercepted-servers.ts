@@ -19,7 +19,11 @@ import { runtime, emptyKeyspace, type TestKeyspace } from '#support/cassandra/ke
 type Send = () => Promise<cassandra.types.ResultSet>
 
 /** Decides when a statement reaches Cassandra, and what the server sees as its result. */
-export type Intercept = (query: string, send: Send) => Promise<cassandra.types.ResultSet>
+export type Intercept = (
+  query: string,
+  send: Send,
+  options: cassandra.QueryOptions,
+) => Promise<cassandra.types.ResultSet>
 
 interface ServerOptions extends Pick<RepositoryDeps, 'sweep'> {
   readonly policy?: SessionPolicy
@@ -28,13 +32,13 @@ interface ServerOptions extends Pick<RepositoryDeps, 'sweep'> {
 }
 
 /** Splits unlogged batches into single statements, because Cassandra can apply just a part of such a batch. */
-function interceptClient(client: cassandra.Client, intercept: Intercept): cassandra.Client {
+export function interceptClient(client: cassandra.Client, intercept: Intercept): cassandra.Client {
   const execute = (query: string, params: unknown[], options: cassandra.QueryOptions) =>
-    intercept(query, () => client.execute(query, params, options))
+    intercept(query, () => client.execute(query, params, options), options)
   const batch = (statements: { query: string; params: unknown[] }[], options: cassandra.QueryOptions) =>
     options.logged === false
       ? Promise.all(statements.map(({ query, params }) => execute(query, params, options)))
-      : intercept(statements[0]?.query ?? '', () => client.batch(statements, options))
+      : intercept(statements[0]?.query ?? '', () => client.batch(statements, options), options)
   return { execute, batch } as never
 }
 

@@ -21,10 +21,10 @@ const ADOPTABLE_SHAPE: TableShape = {
   status: 'regular text',
 }
 
-export const NEW_KEYSPACE_REMEDY =
-  'set CASSANDRA_KEYSPACE to a new name. To keep your sessions, first create that keyspace with the table ' +
-  'sessions (session_id text PRIMARY KEY, user_id text, region text, started_at timestamp, status text), ' +
-  'and fill it with COPY in cqlsh'
+export const KEEP_SESSIONS_HINT =
+  'Gamemesh can adopt only this table: ' +
+  'sessions (session_id text PRIMARY KEY, user_id text, region text, started_at timestamp, status text). ' +
+  'To keep your sessions, first create that table in the new keyspace, and fill it with COPY in cqlsh'
 
 export function isAdoptable(table: string, shape: TableShape): boolean {
   return table === 'sessions' && isDeepStrictEqual(shape, ADOPTABLE_SHAPE)

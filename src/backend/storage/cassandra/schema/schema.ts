@@ -13,7 +13,7 @@ import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspa
 import {
   findDroppedColumn,
   isAdoptable,
-  NEW_KEYSPACE_REMEDY,
+  KEEP_SESSIONS_HINT,
   permissionChecks,
   readTableShapes,
 } from './adoption.ts'
@@ -208,10 +208,12 @@ export class Schema {
     // Another server has begun to migrate in the meantime, so it has already made this check.
     if (shapes.has('schema_steps')) return
 
+    const hint = shapes.has('sessions') ? `. ${KEEP_SESSIONS_HINT}` : ''
+    const remedy = `set CASSANDRA_KEYSPACE to a new name${hint}`
     for (const [table, shape] of shapes) {
       if (isAdoptable(table, shape)) continue
       throw new CassandraStartError(
-        `keyspace ${keyspace} has a ${table} table that Gamemesh did not create, and was not changed; ${NEW_KEYSPACE_REMEDY}`,
+        `keyspace ${keyspace} has a ${table} table that Gamemesh did not create, and was not changed; ${remedy}`,
       )
     }
 
@@ -220,7 +222,7 @@ export class Schema {
     if (dropped !== undefined)
       throw new CassandraStartError(
         `keyspace ${keyspace} has a sessions table that Gamemesh cannot adopt because its ${dropped} column was ` +
-          `once dropped, and was not changed; ${NEW_KEYSPACE_REMEDY}`,
+          `once dropped, and was not changed; ${remedy}`,
       )
     if (migrator === 'command')
       throw new CassandraStartError(
