@@ -141,15 +141,21 @@ describe('a URL with a malformed query', () => {
       .expect(200, /assets\/console/)
   })
 
-  it.each(['/game/regions', '/game/sessions', '/api/regions', '/health', '/shop', '/50%_off'])(
-    '[HTTP-2120] is rejected at %s, even in a browser',
-    async (path) => {
-      await request(app)
-        .get(path + QUERY)
-        .accept('text/html')
-        .expect(400, /not valid percent-encoded UTF-8/)
-    },
-  )
+  it.each([
+    '/game/regions',
+    '/game/sessions',
+    '/api/regions',
+    '/health',
+    '/ready',
+    '/metrics',
+    '/shop',
+    '/50%_off',
+  ])('[HTTP-2120] is rejected at %s, even in a browser', async (path) => {
+    await request(app)
+      .get(path + QUERY)
+      .accept('text/html')
+      .expect(400, /not valid percent-encoded UTF-8/)
+  })
 })
 
 describe('an overloaded server', () => {

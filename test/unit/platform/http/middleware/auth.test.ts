@@ -37,6 +37,7 @@ function createServer(isProtected: boolean) {
   const { app } = testApp((routes) =>
     routes
       .all('/admin', allow('operator'), showCaller)
+      .get('/play', allow('player', 'operator'), showCaller)
       .get('/socket', markUpgrade, allowSocket('operator'), showCaller),
   )
   const send = (method: 'get' | 'post', path: string, token?: string) => {
@@ -59,6 +60,12 @@ describe('allow', () => {
     const { headers } = await send(method, '/admin', token).expect(status)
     expect(headers['www-authenticate']).toBe(status === 401 ? 'Bearer' : undefined)
     expect(authorized).toEqual(status === 200 ? ['operator'] : [])
+  })
+
+  it('[ACC-2120] names `gamemesh token` only if the route is just for operators', async () => {
+    const { send } = createServer(true)
+    expect((await send('get', '/admin').expect(401)).text).toContain('gamemesh token')
+    expect((await send('get', '/play').expect(401)).text).not.toContain('gamemesh token')
   })
 
   it('admits anyone if the route requires no credential, but still identifies the caller', async () => {

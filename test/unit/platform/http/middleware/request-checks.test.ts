@@ -12,7 +12,7 @@ const { app } = testApp((routes) =>
   routes
     .use(defaultHeaders({ 'x-extra': '1' }), checkRequest(MAX_URL_LENGTH))
     .use(checkHost({ names: ['game.example'], remedy: 'use another name' }))
-    .get('/ok', (_req, res) => void res.json({})),
+    .get(['/', '/ok'], (_req, res) => void res.json({})),
 )
 
 async function get(target: string, headers = 'Host: localhost\r\n') {
@@ -30,6 +30,10 @@ describe('checkRequest', () => {
     '/ok?'.padEnd(MAX_URL_LENGTH, 'a'),
   ])('accepts the target %s', async (target) => {
     expect(await get(target)).toEqual([200, undefined])
+  })
+
+  it('[HTTP-2120] accepts a malformed query for the page at /', async () => {
+    expect(await get('/?utm_campaign=50%_off')).toEqual([200, undefined])
   })
 
   it.each([
