@@ -86,15 +86,12 @@ function adviseOn(
   { durationMs = DEFAULT_OPTIONS.durationMs, ttl }: EpidemicOptions,
 ): string | undefined {
   if (converged) return undefined
-  if (ttl === 0)
-    return 'could not converge, because a message with 0 hops never leaves its origin; raise --ttl'
   if (drop === 1) return 'could not converge, because the network loses every message; lower --drop'
+  // The hop limit comes before the time limit, because no amount of time reaches the nodes beyond it.
+  if (maxHops === ttl) return `reached the hop limit of ${ttl}; raise --ttl`
   // The gossip died out, and more time would not help.
   if (endedMs < durationMs) return undefined
-  const stopped = `stopped at the time limit of ${durationMs}ms`
-  // More time helps only if the remaining nodes are within the hop limit.
-  if (maxHops === ttl) return `${stopped}, and also reached the hop limit; raise --ttl or --duration`
-  return `${stopped}; to allow more time, raise --duration`
+  return `stopped at the time limit of ${durationMs}ms; to allow more time, raise --duration`
 }
 
 /** A run ends when it converges, which often takes only milliseconds. */

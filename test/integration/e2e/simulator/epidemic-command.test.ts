@@ -155,6 +155,8 @@ describe('gamemesh sim', () => {
 
   it.each([
     ['--ttl 0', 'raise --ttl'],
+    ['--ttl 1 --topology ring', 'raise --ttl'],
+    ['--ttl 1 --strategy relay-once', 'raise --ttl'],
     ['--drop 1', 'lower --drop'],
   ])('[SIMR-2103] does not name --duration with %s, and advises: %s', async (flags, advice) => {
     for (const seeds of ['1', '2']) {
@@ -163,11 +165,6 @@ describe('gamemesh sim', () => {
       expect(stderr).not.toContain('time limit')
       expect(stdout).not.toMatch(/\b1 nodes/)
     }
-  })
-
-  it('[SIMR-2103] also names --ttl if the message reached the hop limit', async () => {
-    const { stderr } = await gamemeshSim('--topology=ring', '--ttl=1', '--duration=1s')
-    expect(stderr).toContain('also reached the hop limit; raise --ttl or --duration')
   })
 
   it('counts the origin in a run that sends nothing', async () => {

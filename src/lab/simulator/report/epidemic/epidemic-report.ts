@@ -60,7 +60,8 @@ function progress(report: EpidemicReport): string[] {
     count > 1
       ? [`Initiating ${count} broadcasts, the first from ${origin}...`, 'have a message on average']
       : [`Initiating broadcast from ${origin}...`, 'have the message']
-  // Scripts parse these lines, so they have no singular form. Skip the rounds in which only the origin has the message.
+  // Scripts parse these lines, so the word "nodes" cannot change. To avoid printing "1 nodes", skip the rounds in which
+  // only the origin has the message. A run with a single node still needs its line, which says that it converged.
   const rounds = roundLines(report).filter(({ nodes, isLast }) => nodes !== 1 || (isLast && report.converged))
   const lines = rounds.map(({ round, nodes, isLast }) => {
     const end = isLast && report.converged ? ' (CONVERGED)' : ''
