@@ -4,6 +4,7 @@ const [name = 'test1', listen = 'localhost:7101', ...seeds] = process.argv.slice
 const node = await createNode({ name, listen })
 
 node.on('join', ({ member }) => console.log(`Node joined: ${member.name}`))
+node.on('restart', ({ member }) => console.log(`Node joined: ${member.name}`))
 node.on('leave', ({ member }) => console.log(`Node left: ${member.name}`))
 node.on('dead', ({ member }) => console.log(`Node left: ${member.name}`))
 node.on('update', ({ member }) => console.log(`Node updated: ${member.name}`))

@@ -85,6 +85,12 @@ function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMes
       if (event.code === 'name_taken')
         return onFatal(`${event.address} rejected this node's join request: ${event.detail}`)
       return log.warn("a peer rejected this node's join request", { peer: event.address, code: event.code })
+    case 'route-rejected':
+      return log.warn('a peer rejected this node, which will keep retrying', {
+        peer: event.address,
+        code: event.code,
+        detail: event.detail,
+      })
     case 'displaced':
       return onFatal(
         `another node with the id "${config.id}" has started${event.address && ` at ${event.address}`}`,

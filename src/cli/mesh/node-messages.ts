@@ -99,6 +99,10 @@ export function reportNodeProblems(node: GossipNode, onEnd: () => void): () => v
       case 'displaced':
         printNotice(`another node has joined with the name "${node.name}"; give each node a unique name`)
         return onEnd()
+      case 'route-rejected':
+        return printNotice(
+          `the route ${event.address} rejected this node, which will keep retrying: ${printable(event.detail)}`,
+        )
       case 'closed':
         printNotice(`the node ${event.reason}`)
         return onEnd()

@@ -91,7 +91,8 @@ export class Joining {
     if (nowMs - lastMs < REJOIN_PAUSE_MS || this.#rejoinMs.size >= MAX_SEEDS)
       return this.#removeOldRejoins(nowMs)
     this.#rejoinMs.set(address, nowMs)
-    this.#send(address)
+    // The peer may also be a route. Without a seed address, its response cannot be mistaken for one to a route retry.
+    this.#send(address, '')
   }
 
   receiveAccepted(message: JoinAccepted, nowMs: number): void {
@@ -114,12 +115,12 @@ export class Joining {
     if (code === 'unknown_member') return this.rejoin(from, nowMs)
     if (code === 'generation_behind' && this.#isOutdated(seedAddress, knownGeneration)) return
     const wasPending = this.#seeds.delete(seedAddress)
+    if (!wasPending && this.#routes.has(seedAddress))
+      return this.#routes.reportRejected(seedAddress, code, detail)
     const { executor, membership, outbox } = this.#deps
     // Another node has taken over this node's name, so this node is no longer a member.
     if (code === 'name_taken' && !wasPending && knownGeneration > membership.table.self.row.generation)
       return executor.reportDisplaced({ generation: knownGeneration, address: '' })
-    // A route is retried forever, so reporting each of its rejections would flood the log.
-    if (!wasPending && this.#routes.recordRejected(seedAddress, code)) return
     outbox.event({ kind: 'join-rejected', address: seedAddress || from, code, knownGeneration, detail })
   }
 
@@ -202,7 +203,7 @@ export class Joining {
     }
   }
 
-  #send(address: string): void {
+  #send(address: string, seedAddress = address): void {
     const { config, membership, outbox } = this.#deps
     if (membership.table.self.row.status === 'left') return
     outbox.send(address, {
@@ -211,7 +212,7 @@ export class Joining {
       row: membership.table.self.row,
       oldestVersion: OLDEST_VERSION,
       newestVersion: NEWEST_VERSION,
-      seedAddress: address,
+      seedAddress,
     })
   }
 

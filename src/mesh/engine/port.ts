@@ -120,6 +120,13 @@ export type MeshEvent =
       readonly knownGeneration: number
       readonly detail: string
     }
+  /** A route rejected a retry. This node keeps running and retrying, and does not report the same rejection again. */
+  | {
+      readonly kind: 'route-rejected'
+      readonly address: string
+      readonly code: JoinRejection
+      readonly detail: string
+    }
   /**
    * Another node has this node's name and a higher generation. `address` is the other node's address, or empty if
    * unknown.

@@ -19,6 +19,9 @@ interface Route {
  * Suppose that B joined through the seed A, and A has no route of its own. A stops cleanly and starts again with an
  * empty member list. B does not ping A, because A has left, so the two would never meet again. B therefore sends a join
  * to each route that is not a live member, once per healing interval. That also works after B has forgotten A.
+ *
+ * Any process can start at A's address, including one that has B's name by mistake. A rejected retry therefore says
+ * nothing about B's place in its own mesh, and B only reports it.
  */
 export class Routes {
   readonly #deps: EngineDeps
@@ -31,6 +34,10 @@ export class Routes {
 
   get nextMs(): number {
     return this.#nextMs
+  }
+
+  has(address: string): boolean {
+    return this.#routes.has(address)
   }
 
   set(addresses: readonly string[], nowMs: number): void {
@@ -52,13 +59,12 @@ export class Routes {
     if (this.#routes.has(address)) this.#routes.set(address, { advertised })
   }
 
-  /** Returns true if the route has rejected the previous attempt for the same reason. */
-  recordRejected(address: string, code: JoinRejection): boolean {
+  /** Skips a repeated rejection, because a route is retried forever and would flood the log. */
+  reportRejected(address: string, code: JoinRejection, detail: string): void {
     const route = this.#routes.get(address)
-    if (!route) return false
-    const isRepeated = route.rejection === code
+    if (!route || route.rejection === code) return
     route.rejection = code
-    return isRepeated
+    this.#deps.outbox.event({ kind: 'route-rejected', address, code, detail })
   }
 
   #isLiveMember({ advertised }: Route): boolean {

@@ -418,6 +418,7 @@ export class GossipNode {
         return this.#rejected(event)
       case 'displaced':
         return this.#displaced(event)
+      case 'route-rejected':
       case 'fault':
       case 'ignored':
       case 'overload':

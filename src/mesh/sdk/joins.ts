@@ -97,7 +97,7 @@ export class Joins {
   resume(): void {
     if (this.#routes.length > 0) this.#deps.setRoutes(this.#routes)
     for (const { seeds } of this.#open) {
-      const waiting = [...seeds].filter(([, { kind }]) => kind === 'pending' || kind === 'unreachable')
+      const waiting = [...seeds].filter(([, seed]) => isWaiting(seed))
       for (const [address] of waiting) seeds.set(address, { kind: 'pending' })
       this.#deps.startJoining(waiting.map(([address]) => address))
     }
@@ -105,6 +105,10 @@ export class Joins {
 
   accepted(address: string): void {
     this.#updateSeed(address, { kind: 'accepted' })
+    // The engine now stops contacting every seed that is a member, including the seeds of other joins.
+    for (const { seeds } of this.#open)
+      for (const [seed, state] of seeds)
+        if (isWaiting(state) && this.#deps.isMember(seed)) this.#updateSeed(seed, { kind: 'accepted' })
   }
 
   rejected(address: string, code: JoinFailureCode, detail: string): void {
@@ -114,7 +118,7 @@ export class Joins {
   /** Records a connection failure. Only a seed's first failure is kept, because it is the root cause. */
   unreachable(address: string, reason: string): void {
     const permanent = PERMANENT_FAILURES.get(reason)
-    if (reason === 'own_address') this.#updateSeed(address, { kind: 'self' })
+    if (reason === 'own_address') this.#recordSelf(address)
     else if (permanent)
       this.#updateSeed(address, { kind: 'rejected', code: reason as JoinFailureCode, detail: permanent })
     else this.#updateSeed(address, { kind: 'unreachable', reason })
@@ -122,6 +126,17 @@ export class Joins {
 
   end(error: Error): void {
     for (const open of this.#open) this.#close(open, () => open.reject(error))
+  }
+
+  #recordSelf(address: string): void {
+    this.#updateSeed(address, { kind: 'self' })
+    // The join may have succeeded before the transport found out where this address leads.
+    if (this.#routes.includes(address)) this.#setRoutes(this.#routes.filter((route) => route !== address))
+  }
+
+  #setRoutes(routes: readonly string[]): void {
+    this.#routes = routes
+    this.#deps.setRoutes(routes)
   }
 
   #updateSeed(address: string, seed: Seed): void {
@@ -166,9 +181,8 @@ export class Joins {
     )
     this.#close(open, () => open.resolve(contacted.length))
     if (!open.rememberSeeds) return
-    const seeds = [...open.seeds.keys()].filter(isAddress)
-    this.#routes = [...new Set([...seeds, ...this.#routes])].slice(0, MAX_SEEDS)
-    this.#deps.setRoutes(this.#routes)
+    const others = [...open.seeds].filter(([, { kind }]) => kind !== 'self').map(([address]) => address)
+    this.#setRoutes([...new Set([...others.filter(isAddress), ...this.#routes])].slice(0, MAX_SEEDS))
   }
 
   #fail(open: PendingJoin): void {
@@ -184,6 +198,10 @@ export class Joins {
     const unused = [...open.seeds.keys()].filter((address) => !others.some(({ seeds }) => seeds.has(address)))
     this.#deps.stopJoining(unused)
   }
+}
+
+function isWaiting({ kind }: Seed): boolean {
+  return kind === 'pending' || kind === 'unreachable'
 }
 
 function toSeedFailure([address, seed]: [string, Seed]): SeedFailure[] {

@@ -60,6 +60,13 @@ export type NodeEvent =
       readonly code: JoinRejection
       readonly detail: string
     }
+  /** A seed of an earlier join rejected a retry. This node keeps running and retrying. Repeats are not reported. */
+  | {
+      readonly kind: 'route-rejected'
+      readonly address: string
+      readonly code: JoinRejection
+      readonly detail: string
+    }
   /**
    * Another process took over this node's name, so this node is closing. `address` is that process's address, or empty
    * if unknown.

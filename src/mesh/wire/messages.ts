@@ -88,7 +88,7 @@ export interface Join {
   readonly newestVersion: number
   /**
    * The address that the sender dialed. The response echoes this address, because the seed may advertise a different
-   * one.
+   * one. Empty if the sender is rejoining through a member that has forgotten it.
    */
   readonly seedAddress: string
 }

@@ -107,6 +107,22 @@ describe('gossipers with --delta', () => {
     await agreed([port, port + 1], ({ alice }) => alice?.score === 100)
   })
 
+  it('[MESH-2104] keep running and warn if a peer restarts with their ID', async () => {
+    const port = await freePorts(2)
+    const args = [`--addr=localhost:${port}`, ...FAST, '--delta']
+    const first = nodes.run(['--id=first', ...args])
+    const route = `--peers=localhost:${port}`
+    const { lines } = await nodes.open([`--addr=localhost:${port + 1}`, route, ...FAST, '--delta'])
+    await update(port + 1, 'alice', 100)
+    await agreed([port, port + 1], ({ alice }) => alice?.score === 100)
+
+    first.signal('SIGTERM')
+    await first.finished
+    nodes.run(args)
+    await eventually('a warning', () => lines.some((line) => JSON.parse(line).code === 'name_taken'))
+    await agreed([port + 1], ({ alice }) => alice?.score === 100)
+  })
+
   it('[GSP-12] converge, and their idle traffic does not grow with the number of players', async () => {
     const ports = await nodes.openCluster(3, [...FAST, '--delta'])
     const [one = 0] = ports

@@ -44,6 +44,18 @@ describe('a mesh of processes', () => {
     await sleeper.waitForMember('other', 'alive')
   })
 
+  it("[MESH-2104] warns and keeps running if a seed restarts cleanly with a running node's name", async () => {
+    const port = await freePorts(2)
+    const first = await mesh.seed('first', port)
+    const node = await mesh.node('twin', port + 1, first.address)
+    await node.waitForLine('Node joined: first')
+    first.signal('SIGTERM')
+    await first.finished
+    await mesh.seed('twin', port)
+    await eventually('a warning', () => node.written().stderr.includes(`the route ${first.address} rejected`))
+    expect(await node.waitForMember('twin', 'alive')).toMatchObject({ address: node.address })
+  })
+
   it('[MESH-1] forms once a late seed starts, and resyncs that seed when it restarts with no state', async () => {
     const port = await freePorts(2)
     const node = await mesh.node('early', port + 1, `localhost:${port}`)

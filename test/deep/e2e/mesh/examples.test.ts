@@ -2,7 +2,9 @@ import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { type Socket, connect } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { ExampleProcess } from './example-process.ts'
+import { eventually } from '#support/eventually.ts'
 import { itNeeding } from '#support/needs.ts'
+import { freePorts } from '#support/ports.ts'
 
 const running: ExampleProcess[] = []
 
@@ -62,6 +64,20 @@ describe('the basic node example', () => {
       await one.waitForLine(/^Node left: three$/)
     },
   )
+
+  itNeeding('POSIX signals')('[MESH-2100] prints a seed that returns after a clean restart', async () => {
+    const seed = `127.0.0.1:${await freePorts(1)}`
+    const one = start('basic-node', 'one', seed)
+    await one.waitForLine(/^Member: one /)
+    const two = start('basic-node', 'two', '127.0.0.1:0', seed)
+    await two.waitForLine(/^Member: one /)
+    one.signal('SIGINT')
+    await Promise.all([one.ended(), two.waitForLine(/^Node left: one$/)])
+
+    const from = two.lines.length
+    start('basic-node', 'one', seed)
+    await eventually('the seed is back', () => two.lines.includes('Node joined: one', from))
+  })
 })
 
 describe('the service catalog', () => {

@@ -4,7 +4,7 @@ import type { SimNode } from '#src/lab/simulator/cluster/sim-node.ts'
 import { presetConfig } from '#src/mesh/engine/config.ts'
 import { Engine } from '#src/mesh/engine/engine.ts'
 import { decodeFrame, encodeFrame } from '#src/mesh/wire/frame.ts'
-import type { MemberStatus, Message } from '#src/mesh/wire/messages.ts'
+import type { JoinRejection, MemberStatus, Message } from '#src/mesh/wire/messages.ts'
 import { ObservedMesh, sentMessages } from './observed-mesh.ts'
 
 const CONFIG = presetConfig('local')
@@ -61,7 +61,32 @@ describe('a seed that restarts cleanly', () => {
   })
 })
 
+describe('a process that starts at the address of a route, with the name of a running node', () => {
+  it('[MESH-2104] causes one warning, and does not displace that node', () => {
+    const mesh = meshWithRoutes(2)
+    stopSeed(mesh)
+    const running = mesh.node(1)
+    mesh.world.start(running.name, SEED, { generation: running.generation + 1 })
+    mesh.seen.length = 0
+    mesh.world.play(5 * healIntervalMs)
+    expect(mesh.seen.map(({ event }) => event)).toMatchObject([
+      { kind: 'route-rejected', code: 'name_taken' },
+    ])
+  })
+})
+
 describe('a route', () => {
+  it('[MESH-2101] is retried on time even if the routes are set frequently', () => {
+    const mesh = meshWithRoutes(2)
+    stopSeed(mesh)
+    mesh.world.start('node-0')
+    for (let step = 0; step < 4; step++) {
+      mesh.node(1).command({ kind: 'set-routes', addresses: [SEED] })
+      mesh.world.play(healIntervalMs / 2)
+    }
+    expect(mesh.sizes()).toEqual(new Set([2]))
+  })
+
   it('[MESH-2101] is not retried while it is a live member, or if it is the node itself', () => {
     const mesh = meshWithRoutes(2)
     mesh.node(0).command({ kind: 'set-routes', addresses: [SEED] })
@@ -113,6 +138,14 @@ describe('a route that is a DNS name', () => {
     members: [],
   }
 
+  const rejected = (code: JoinRejection, seedAddress = ROUTE): Message => ({
+    type: 'join-rejected',
+    code,
+    knownGeneration: 2,
+    detail: '',
+    seedAddress,
+  })
+
   function nodeWithRoute() {
     const self = { name: 'node', address: 'node:1', generation: 1 }
     const engine = new Engine(CONFIG, self, seededStream(1, 'node'), 0)
@@ -149,15 +182,53 @@ describe('a route that is a DNS name', () => {
 
   it('[MESH-2101] reports a repeated rejection once, and is still retried', () => {
     const { receive, retried } = nodeWithRoute()
-    const rejected: Message = {
-      type: 'join-rejected',
-      code: 'no_common_version',
-      knownGeneration: 0,
-      detail: '',
-      seedAddress: ROUTE,
-    }
-    expect([receive(rejected), receive(rejected)]).toEqual([['join-rejected'], []])
+    const rejection = rejected('no_common_version')
+    expect([receive(rejection), receive(rejection)]).toEqual([['route-rejected'], []])
     expect(retried()).toEqual([ROUTE])
+  })
+
+  it('[MESH-2104] only warns of a rejection, and does so again if the reason changes', () => {
+    const { receive } = nodeWithRoute()
+    for (const code of ['name_taken', 'generation_behind', 'other_cluster', 'bad_address'] as const)
+      expect(receive(rejected(code))).toEqual(['route-rejected'])
+  })
+
+  it('[MESH-2101] reports the same rejection again if it has accepted the node in between', () => {
+    const { receive } = nodeWithRoute()
+    receive(rejected('other_cluster'))
+    receive(accepted)
+    expect(receive(rejected('other_cluster'))).toEqual(['route-rejected'])
+  })
+
+  it('[MESH-2101] fails a new join with a rejection that it has already reported', () => {
+    const { engine, receive } = nodeWithRoute()
+    receive(rejected('other_cluster'))
+    engine.step(0, { kind: 'join', addresses: [ROUTE] })
+    expect(receive(rejected('other_cluster'))).toEqual(['join-rejected'])
+  })
+
+  it('[MESH-2104] still displaces the node by rejecting a rejoin', () => {
+    const { engine, receive } = nodeWithRoute()
+    const bytes = encodeFrame(rejected('unknown_member', ''), 1)
+    const [rejoin] = sentMessages(engine.step(0, { kind: 'frame', from: ROUTE, bytes }))
+    if (rejoin?.message.type !== 'join') throw new Error('the node did not rejoin')
+    expect(rejoin.to).toBe(ROUTE)
+    expect(receive(rejected('name_taken', rejoin.message.seedAddress))).toEqual(['displaced'])
+  })
+
+  it('[MESH-2101] still leads to its member after the routes are set again', () => {
+    const { engine, receive, retried } = nodeWithRoute()
+    receive(accepted)
+    engine.step(0, { kind: 'set-routes', addresses: [ROUTE, 'other:1'] })
+    expect(retried()).toEqual(['other:1'])
+  })
+
+  it('[MESH-2101] does not become a route again by accepting the node after it was removed', () => {
+    const { engine, receive, retried } = nodeWithRoute()
+    engine.step(0, { kind: 'set-routes', addresses: ['other:1'] })
+    receive(accepted)
+    receive({ type: 'delta', members: [seedRow('left')], pieces: [], wants: [], more: false })
+    expect(retried()).toEqual(['other:1'])
   })
 
   it('does not cancel a pending join when it accepts the node again', () => {

@@ -154,6 +154,26 @@ describe('a join', () => {
     expect(routes).toEqual([])
   })
 
+  it('[MESH-2105] keeps no route to the node itself, even if it finds that out after succeeding', () => {
+    const { join, joins, routes, timers } = world()
+    void join(['a:1', 'alias:1', 'slow-alias:1'])
+    joins.unreachable('alias:1', 'own_address')
+    joins.accepted('a:1')
+    timers.fireAll()
+    joins.unreachable('slow-alias:1', 'own_address')
+    expect(routes).toEqual([['a:1', 'slow-alias:1'], ['a:1']])
+  })
+
+  it('[MESH-2106] succeeds if its seed becomes a member through another join', () => {
+    const { join, joins, members, routes } = world()
+    void join(['seed:1'], { keepTrying: true })
+    void join(['stranger:1'], { keepTrying: true })
+    members.add('seed:1').add('other:1')
+    joins.accepted('other:1')
+    expect(routes).toEqual([['seed:1']])
+    expect(joins.size).toBe(1)
+  })
+
   it('[MESH-2101] keeps only the most recent routes', () => {
     const { join, joins, routes } = world()
     const addresses = Array.from({ length: MAX_SEEDS + 1 }, (_, index) => `a:${index + 1}`)

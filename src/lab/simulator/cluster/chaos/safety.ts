@@ -49,9 +49,14 @@ export class Safety {
       case 'join-rejected':
         if (event.code === 'generation_behind' && event.knownGeneration < node.generation)
           return this.#violated('a rejection of an earlier generation is ignored', node.name)
-        if (this.contested.has(node.name)) return
-        return this.#violated('no member is rejected', `${node.name}: ${event.code}`)
+        return this.#rejected(node, event.code)
+      case 'route-rejected':
+        return this.#rejected(node, event.code)
     }
+  }
+
+  #rejected(node: SimNode, code: string): void {
+    if (!this.contested.has(node.name)) this.#violated('no member is rejected', `${node.name}: ${code}`)
   }
 
   #value(node: SimNode, where: string, stamp: string): void {
