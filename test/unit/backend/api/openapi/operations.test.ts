@@ -24,8 +24,8 @@ interface OpenApiDocument {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> }
 }
 
-/** Web pages, and the private routes of the console. */
-const UNDOCUMENTED_PATH = /^\/(|console|lab|cards|docs|docs\/.+|api\/console)$/
+/** Web pages, and the private routes of the console and the card game. */
+const UNDOCUMENTED_PATH = /^\/(|console|lab|cards|cards\/server|docs|docs\/.+|api\/console)$/
 
 async function fetchDocument(app: Express): Promise<OpenApiDocument> {
   return (await get(app, '/openapi.json').expect(200)).body
