@@ -97,7 +97,11 @@ function main() {
     // An earlier download is kept up to date.
     const needsPinnedNode = isNodeTooOld(purpose) || existsSync(pinnedNode(root))
     if (needsPinnedNode) downloadPinnedNode(root)
-    if (!isInstalled()) install()
+    if (!isInstalled()) {
+      install()
+      // Otherwise, npm's last line would look like a hang. A rebuild after an edit stays quiet.
+      if (!isBuilt()) process.stderr.write('gamemesh: building\n')
+    }
     if (!isBuilt()) build(needsPinnedNode ? pinnedNode(root) : process.execPath)
   } catch (error) {
     process.stderr.write(`gamemesh: setup failed; see above, then try again\n${error.message}\n`)

@@ -4,7 +4,7 @@ import { appendFileSync, cpSync, existsSync, readFileSync, renameSync, writeFile
 import { join } from 'node:path'
 import { ENV_FILE } from '../../platform/config/env.ts'
 import { version } from '../../platform/version.ts'
-import { CommandError } from '../terminal.ts'
+import { CommandError, printNotice } from '../terminal.ts'
 import { npmPack, tarballName } from './npm-pack.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
@@ -76,7 +76,10 @@ function removeVendorStep(dockerfile: string): void {
 
 /** A clone builds both packages. An installed tarball has the client's tarball in its template, and packs itself. */
 function vendorPackages(vendor: string): void {
-  if (existsSync(PACK_SCRIPT))
+  if (existsSync(PACK_SCRIPT)) {
+    printNotice('building the Gamemesh packages for it, which takes a moment')
     execFileSync(process.execPath, [PACK_SCRIPT, '--vendor', vendor], { stdio: 'pipe' })
-  else npmPack(ROOT, vendor)
+  } else {
+    npmPack(ROOT, vendor)
+  }
 }

@@ -29,7 +29,7 @@ it.each(['.', '.env'])('[GAME-621] rejects "%s", which is not an empty folder', 
 it('[GAME-621] leaves an existing folder empty if npm is missing', async () => {
   const result = await callCli(['new', '.'], { folder, environment: { PATH: folder } })
 
-  expect(result).toMatchObject({ status: 1, stderr: expect.stringMatching(/npm.*not found/) })
+  expect(result).toMatchObject({ status: 1, stderr: expect.stringMatching(/building[^]*npm.*not found/) })
   expect(readdirSync(folder)).toEqual([])
 })
 

@@ -185,6 +185,10 @@ describe('a checkout without its build tools', () => {
     expect(existsSync(join(root, 'dist/.built'))).toBe(true)
   })
 
+  it('[CLI-10] reports the build that follows the installation', () => {
+    expect(setUp(INSTALL_TIMEOUT_MS).stderr).toMatch(/installing dependencies[^]*gamemesh: building\n$/)
+  })
+
   it("[CLI-10] is set up if npm passes on the user's allow-scripts setting", () => {
     expect(setUp(INSTALL_TIMEOUT_MS, { npm_config_allow_scripts: 'esbuild' })).toMatchObject({ status: 0 })
   })
