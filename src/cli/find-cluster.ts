@@ -105,7 +105,8 @@ function resolveDataDir(environment: Environment): string {
 
 function notFoundMessage(alternative: string | undefined): string {
   const options = [
-    'run "npm start" in this directory',
+    'run "npm start" in this directory, without variables',
+    'if you started a single server, give this command the same variables, such as IS_MAIN=true',
     ...(alternative === undefined ? [] : [alternative]),
     hasStore(DEFAULT_DATA_DIR)
       ? `set STORAGE=embedded to use the store in ${DEFAULT_DATA_DIR}, or DATA_DIR to use another folder`
@@ -114,7 +115,7 @@ function notFoundMessage(alternative: string | undefined): string {
     'with Docker Compose, run the command in a container: docker compose exec main gamemesh ...',
   ]
   return [
-    `no cluster found: "npm start" is not running in ${process.cwd()}, and neither the environment nor .env specifies a store. Do one of the following:`,
+    `no cluster found: neither the environment nor .env specifies a store, and no local cluster (main, eu and us) is running in ${process.cwd()}. Do one of the following:`,
     ...options.map((option) => `  - ${option}`),
   ].join('\n')
 }

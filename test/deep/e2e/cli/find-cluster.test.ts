@@ -121,5 +121,6 @@ it('[CLI-25] the data of a stopped or crashed cluster is used only on request', 
   const rejected = await run('secret --renew', {}, stopped)
   expect(rejected).toMatchObject({ status: 1, stdout: '' })
   expect(rejected.stderr).toMatch(/^gamemesh: no cluster found: [^]*STORAGE=embedded[^]*CASSANDRA_HOSTS/)
+  expect(rejected.stderr).toMatch(/single server.*IS_MAIN=true/)
   expect((await run('secret --renew', { STORAGE: 'embedded' }, stopped)).status).toBe(0)
 })
