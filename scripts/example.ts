@@ -39,5 +39,6 @@ if (examples.includes(name)) {
   await (has(name, 'main.ts') ? runScript(name) : runProject(name))
 } else {
   console.error(`Usage: npm run example <${examples.join('|')}> [arguments]`)
+  console.error('To play the card game, run "npm start" and open http://localhost:8080/cards')
   process.exitCode = 2
 }
