@@ -1,5 +1,6 @@
 import type { ServerConfig } from '../backend/config/server-config.ts'
 import { createServer, type ServerOptions } from '../backend/server.ts'
+import { printPageUrl } from '../platform/http/print-page-url.ts'
 import { listenForStopSignal } from '../platform/stop-request.ts'
 import { EXIT_FAILED } from './terminal.ts'
 
@@ -28,6 +29,7 @@ export async function runServer(
       return
     }
     const { port } = await server.listen()
+    if (config.gameDir) printPageUrl({ protocol: 'http', host: config.host, port }, process.stderr)
     onListening?.(config, port)
     server.log.info('stopping', { signal: await stop.signal })
     const timeoutMs = config.shutdownTimeoutMs + CLOSE_GRACE_MS

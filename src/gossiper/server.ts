@@ -5,6 +5,7 @@ import { errorMessage } from '../base/errors.ts'
 import { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { TlsIdentity } from '../platform/http/listen.ts'
+import { printPageUrl } from '../platform/http/print-page-url.ts'
 import { openGossiper } from './context.ts'
 import { type GossiperConfig, exposureWarning } from './config.ts'
 import { describeListenError } from '../platform/listen-error.ts'
@@ -45,6 +46,10 @@ export async function runGossiper(config: GossiperConfig): Promise<number> {
       log.info('serving', { host: config.host, port: gossiper.port, peers: config.peers.join(',') })
       const exposure = exposureWarning(config)
       if (exposure !== undefined) log.warn(exposure)
+      printPageUrl(
+        { protocol: tls ? 'https' : 'http', host: config.host, port: gossiper.port },
+        process.stderr,
+      )
     }
     const stopReason = await Promise.race([stop.signal, fatal.promise.then((reason) => ({ reason }))])
     log.info('stopping', typeof stopReason === 'string' ? { signal: stopReason } : stopReason)
