@@ -49,9 +49,22 @@ async function findMatch(session: GameSession) {
     await pendingSearch
   } catch (error) {
     if (search.signal.aborted) return
-    if (error instanceof GamemeshError && error.code === 'ticket_timed_out') await findMatch(session)
-    else if (!session.match) throw error
+    if (session.match) return
+    if (!(error instanceof GamemeshError)) throw error
+
+    if (error.code === 'ticket_timed_out') await findMatch(session)
+    else if (error.code === 'cooldown') await findMatchAfter(error.retryAfterMs, session)
+    else throw error
   }
+}
+
+/** The server makes a player wait after they resign early or start many matches in a row. */
+async function findMatchAfter(delayMs: number, session: GameSession) {
+  showScreen('waiting', 'Taking a break…', `The search starts after a wait of ${delayMs / 1000} s.`)
+  await new Promise((resolve) => setTimeout(resolve, delayMs))
+
+  // Another tab may have found a match in the meantime.
+  if (!session.match) await findMatch(session)
 }
 
 async function leaveQueue() {

@@ -184,19 +184,13 @@ describe('npm start', () => {
     expect(await discs(first).count()).toBe(3)
   })
 
-  it('[GAME-1] a player who resigns loses, and can play again after the cooldown', async () => {
+  it('[GAME-1, GAME-2200] a player who resigns loses, and the page waits out the cooldown before the next match', async () => {
     const [winner, loser] = await openTwoTabs(await newPage(), url)
     await button(loser, 'Resign').click()
     await Promise.all([status(winner, 'You win!'), loser.getByText('You resigned.').waitFor()])
 
     for (const page of [loser, winner]) await button(page, 'Play again').click()
-    await eventually('the cooldown ends', async () => {
-      await loser.getByText(/Try again in \d s| turn$/).waitFor()
-      if (await button(loser, 'Resign').isVisible()) return true
-
-      await Promise.all([loser.waitForEvent('load'), button(loser, 'Try again').click()])
-      return false
-    })
+    await inTurnOrder(winner, loser)
   })
 
   it('[GAME-900] a player who closed the tab sees the result on the next visit, and only then', async () => {
