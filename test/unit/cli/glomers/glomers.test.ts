@@ -138,13 +138,17 @@ describe('the challenges', () => {
           { preset, solution: { variant: 'z', target: {} }, result: 'it broke' },
         ])
       : ''
-    const [, missed, calm, reached, unmeasured, broken] = table.split('\n')
-    expect(missed).toMatch(
-      /^3d +broadcast +x +valid +1\.9\d+ .* < 30, < 400, < 600: met +0\.95 msgs\/op, 595 ms max +NO: 1\.9/,
-    )
-    expect(calm).toMatch(/^3d +broadcast +x, no partitions +valid .* met +- +- /)
-    expect(reached).toMatch(/ 595 ms max +yes /)
-    expect(unmeasured).toMatch(/ 150 ms visible +- /)
+    const [results = [], goals = [], published] = table
+      .split('\n\n')
+      .map((section) => section.trim().split('\n'))
+    const [, first, , , , broken] = results
+    const [, missed, calm, reached, unmeasured] = goals
+    expect(first).toMatch(/^3d +broadcast +x +valid +1\.9\d+ /)
+    expect(missed).toMatch(/^3d +x +< 30, < 400, < 600: met +0\.95 msgs\/op, 595 ms max +NO: 1\.9/)
+    expect(calm).toMatch(/^3d +x, no partitions .* met +- +-$/)
+    expect(published).toEqual([expect.any(String), expect.stringMatching(/^3d +1\.987/)])
+    expect(reached).toMatch(/ 595 ms max +yes$/)
+    expect(unmeasured).toMatch(/ 150 ms visible +-$/)
     expect(broken).toMatch(/ERROR +it broke/)
   })
 })

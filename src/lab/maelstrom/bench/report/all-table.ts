@@ -18,7 +18,7 @@ export interface AllRow {
   readonly result: RunResult | string
 }
 
-const HEADINGS = [
+const RESULT_HEADINGS = [
   'challenge',
   'workload',
   'variant',
@@ -27,18 +27,30 @@ const HEADINGS = [
   'stale ms',
   'visible ms',
   'client p99 ms',
-  'challenge limits',
-  'target (max)',
-  'target met',
-  'best published',
 ]
+const GOAL_HEADINGS = ['challenge', 'variant', 'challenge limits', 'target (max)', 'met']
+const PUBLISHED_HEADINGS = ['challenge', 'best published']
 
 /**
- * Formats results as a table, with times shown as median/max. The `stale` column shows how far reads lag behind writes.
+ * Formats the results, their limits and targets, and the best published results. One table would not fit in a terminal.
+ * Times are shown as median/max. The `stale` column shows how far reads lag behind writes.
  */
 export function allTable(rows: readonly AllRow[]): string {
-  const lines = padColumns([HEADINGS, ...rows.map(formatCells)], 'left')
-  return `${[...lines, ...rows.flatMap(reasonLines)].join('\n')}\n`
+  const published = new Map(rows.map(({ preset }) => [preset.name, preset.published ?? '']))
+  const sections = [
+    formatTable(RESULT_HEADINGS, rows.map(resultCells)),
+    formatTable(GOAL_HEADINGS, rows.flatMap(goalRows)),
+    formatTable(
+      PUBLISHED_HEADINGS,
+      [...published].filter(([, best]) => best !== ''),
+    ),
+    rows.flatMap(reasonLines).join('\n'),
+  ]
+  return `${sections.filter((section) => section !== '').join('\n\n')}\n`
+}
+
+function formatTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+  return rows.length === 0 ? '' : padColumns([headings, ...rows], 'left').join('\n')
 }
 
 function reasonLines({ preset, solution, result }: AllRow): string[] {
@@ -47,13 +59,13 @@ function reasonLines({ preset, solution, result }: AllRow): string[] {
   return listReasons(result).map((reason) => `${name}: ${formatValidity(result.valid)}: ${reason}`)
 }
 
-function formatCells({ preset, solution, result }: AllRow): string[] {
-  const note = `${solution.withoutPartitions ? ', no partitions' : ''}${solution.held ? ', held delivery' : ''}`
-  const begin = [preset.name, preset.workload, `${solution.variant}${note}`]
-  const target = formatTarget(solution.target) || '-'
-  const published = preset.published || '-'
-  if (typeof result === 'string')
-    return [...begin, 'ERROR', result.split('\n')[0] ?? '', '', '', '', '', target, '', published]
+function describeVariant({ variant, withoutPartitions, held }: PresetSolution): string {
+  return `${variant}${withoutPartitions ? ', no partitions' : ''}${held ? ', held delivery' : ''}`
+}
+
+function resultCells({ preset, solution, result }: AllRow): string[] {
+  const begin = [preset.name, preset.workload, describeVariant(solution)]
+  if (typeof result === 'string') return [...begin, 'ERROR', result.split('\n')[0] ?? '']
   return [
     ...begin,
     formatValidity(result.valid),
@@ -61,11 +73,18 @@ function formatCells({ preset, solution, result }: AllRow): string[] {
     medianAndMax(stableLatencies(result) ?? result['staleness-ms']),
     medianAndMax(result.visibility?.['accept-to-everywhere-ms'] ?? null),
     clientP99(result),
-    formatLimitStatus(preset.limits, result),
-    target,
-    formatTargetStatus(missedTargets(solution.target, result)),
-    published,
   ]
+}
+
+/** A run has no row if it was aborted, or has neither limits nor a target. */
+function goalRows({ preset, solution, result }: AllRow): string[][] {
+  if (typeof result === 'string') return []
+  const limits = formatLimitStatus(preset.limits, result)
+  const target = formatTarget(solution.target) || '-'
+  if (limits === '-' && target === '-') return []
+
+  const status = formatTargetStatus(missedTargets(solution.target, result))
+  return [[preset.name, describeVariant(solution), limits, target, status]]
 }
 
 function formatLimitStatus(limits: Bounds, result: RunResult): string {
