@@ -12,15 +12,18 @@ export interface Transfer<T> {
   readonly actualBytes: (result: T) => number
 }
 
+/** A `move` is a player's only move in flight. Any other move is a `change`. */
+export type BudgetOperation = 'read' | 'change' | 'move'
+
 /** Pays for one request of a player, by size. `backend/auth/byte-budgets.ts` explains the rules. */
 export interface ByteBudget {
   /** Names the account, or the address of a guest. */
   readonly owner: string
   /**
    * Throws `rate_limited` if the budget is used up. Otherwise, returns a budget that pays for one operation without
-   * rejecting any of its calls. A change, such as a move, can use the player's reserve.
+   * rejecting any of its calls. A change or a move can use the player's reserve.
    */
-  admit(operation: 'read' | 'change'): ByteBudget
+  admit(operation: BudgetOperation): ByteBudget
   /** Returns true if a transfer would now have to wait for the owner's earlier ones. */
   mustWait(): boolean
   /** Makes the call and pays for it. Unless this budget has come from `admit`, the call is first admitted as a read. */

@@ -57,7 +57,7 @@ export function memoryMatchStore(): MatchStore {
   const partitions = new Map<string, Map<string, string>>()
   return {
     read: async (table, key) => rows.get(`${table} ${key}`),
-    async compareAndSet(table, key, expected, row) {
+    async compareAndSet(table, key, expected, { dataWhenSent: _unused, ...row }) {
       if (rows.get(`${table} ${key}`)?.version !== expected) return false
       rows.set(`${table} ${key}`, row)
       return true

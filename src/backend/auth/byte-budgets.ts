@@ -7,11 +7,11 @@
 //
 // What the server reads or sends on its own is free, such as the view that Ann receives after Bob's move. Ann's account
 // pays only for what she has requested, so Bob cannot use up its budget by making moves.
-import type { ByteBudget, Transfer, TransferDeadline } from '../../base/byte-budget.ts'
+import type { BudgetOperation, ByteBudget, Transfer, TransferDeadline } from '../../base/byte-budget.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { type BucketLimits, TokenBuckets } from '../../base/token-buckets.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import { TransferWindows } from './transfer-windows.ts'
+import { type Sender, TransferWindows } from './transfer-windows.ts'
 
 /**
  * The buckets count whole KiB.
@@ -33,25 +33,26 @@ export const ADDRESS_KIB: BucketLimits = { ...ACCOUNT_KIB, msPerUnit: 1_000 / (3
 export const RESERVE_KIB: BucketLimits = { burstUnits: 96, msPerUnit: 1_000 / 32 }
 
 /**
- * The opponent's turn starts when a move arrives. Without this limit, a player could fill their own window, let their
- * move wait there, and use up that turn. The client sends a rejected move again, with a later arrival time.
+ * A call that starts just before its deadline times out at once, and leaves the window while the store is still sending
+ * its row. If every call waited for that long, the window would limit nothing.
  */
-const MAX_CHANGE_WAIT_MS = 1_500
+const MAX_WAIT_MS = 2_500
 /**
- * A read that starts just before its deadline times out at once, and leaves the window while the store is still sending
- * its row. If every read waited for that long, the window would limit nothing.
+ * One player can fill the small window alone. If their other changes could queue up there, the player could make their
+ * own move wait behind them, and stop the match's clock.
  */
-const MAX_READ_WAIT_MS = 2_500
+const MAX_CHANGE_WAIT_MS = 500
 
 /**
  * Each kind of call has its own window, so that a move never waits behind the reads from its address.
  * Ordinary moves use the reserve.
  * The changes beyond it get a small window, because a write costs Cassandra several times as much as a read.
+ * A player's only move in flight waits until its deadline, whatever its window's `maxWaitMs` is.
  */
 export const WINDOWS = {
-  read: { maxBytes: 1_024 * KIB, maxWaitMs: MAX_READ_WAIT_MS },
-  free: { maxBytes: 2_048 * KIB, maxWaitMs: MAX_READ_WAIT_MS },
-  reserve: { maxBytes: 2_048 * KIB, maxWaitMs: MAX_CHANGE_WAIT_MS },
+  read: { maxBytes: 1_024 * KIB, maxWaitMs: MAX_WAIT_MS },
+  free: { maxBytes: 2_048 * KIB, maxWaitMs: MAX_WAIT_MS },
+  reserve: { maxBytes: 2_048 * KIB, maxWaitMs: MAX_WAIT_MS },
   change: { maxBytes: 256 * KIB, maxWaitMs: MAX_CHANGE_WAIT_MS },
 }
 
@@ -109,15 +110,17 @@ export class ByteBudgets {
       const unpaidKib = Math.floor(bytes / KIB) - paidKib
       if (unpaidKib > 0) pay(lastSource ?? this.#account(payer), unpaidKib)
     }
-    const admit = (operation: 'read' | 'change') => {
-      const source = (lastSource = this.#chooseSource(payer, operation))
-      const windows = this.#windows[source.name === 'reserve' ? 'reserve' : operation]
+    const admit = (operation: BudgetOperation) => {
+      const kind = operation === 'read' ? 'read' : 'change'
+      const source = (lastSource = this.#chooseSource(payer, kind))
+      const windows = this.#windows[source.name === 'reserve' ? 'reserve' : kind]
+      const sender = { owner, isPatient: operation === 'move' }
       const admitted: ByteBudget = {
         owner,
         admit: () => admitted,
         mustWait: () => windows.isFull(owner),
         transfer: (transfer, deadline) =>
-          this.#transfer(transfer, deadline, windows, owner, (kib) => pay(source, kib)),
+          this.#transfer(transfer, deadline, windows, sender, (kib) => pay(source, kib)),
         payForResponse,
       }
       return admitted
@@ -142,7 +145,7 @@ export class ByteBudgets {
       admit: () => free,
       mustWait: () => this.#windows.free.isFull(owner),
       transfer: ({ call, expectedBytes }, deadline) =>
-        this.#windows.free.run(owner, expectedBytes, deadline, call),
+        this.#windows.free.run({ owner }, expectedBytes, deadline, call),
       payForResponse() {},
     }
     return free
@@ -182,7 +185,7 @@ export class ByteBudgets {
     { call, expectedBytes, actualBytes }: Transfer<T>,
     deadline: TransferDeadline,
     windows: TransferWindows,
-    owner: string,
+    sender: Sender,
     pay: (kib: number) => void,
   ): Promise<T> {
     const expectedKib = Math.ceil(expectedBytes() / KIB)
@@ -194,7 +197,7 @@ export class ByteBudgets {
       return call()
     }
     try {
-      const result = await windows.run(owner, expectedBytes, deadline, start)
+      const result = await windows.run(sender, expectedBytes, deadline, start)
       pay(Math.ceil(actualBytes(result) / KIB) - expectedKib)
       return result
     } catch (error) {

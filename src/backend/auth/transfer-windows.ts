@@ -17,8 +17,15 @@ export interface WindowLimits {
   readonly maxWaitMs: number
 }
 
+export interface Sender {
+  /** Names the window. */
+  readonly owner: string
+  /** Lets the call wait until its deadline. */
+  readonly isPatient?: boolean
+}
+
 interface WaitingCall {
-  readonly sinceMs: number
+  readonly rejectAtMs: number
   start(): void
   reject(): void
 }
@@ -45,7 +52,7 @@ export class TransferWindows {
 
   /** Starts `call` synchronously if the window has room. The last call to start may exceed the window. */
   async run<T>(
-    owner: string,
+    { owner, isPatient }: Sender,
     expectedBytes: () => number,
     deadline: TransferDeadline,
     call: () => Promise<T>,
@@ -59,7 +66,8 @@ export class TransferWindows {
       bytes = Math.max(1, Math.ceil(expectedBytes()))
       window.bytesInFlight += bytes
     }
-    if (this.isFull(owner)) await this.#waitForRoom(window, enter, deadline)
+    const maxWaitMs = isPatient ? Infinity : this.#limits.maxWaitMs
+    if (this.isFull(owner)) await this.#waitForRoom(window, enter, maxWaitMs, deadline)
     else enter()
 
     try {
@@ -71,10 +79,15 @@ export class TransferWindows {
     }
   }
 
-  #waitForRoom(window: Window, enter: () => void, deadline: TransferDeadline): Promise<void> {
+  #waitForRoom(
+    window: Window,
+    enter: () => void,
+    maxWaitMs: number,
+    deadline: TransferDeadline,
+  ): Promise<void> {
     return new Promise((resolve, reject) => {
       const call: WaitingCall = {
-        sinceMs: this.#clock.monotonicNowMs(),
+        rejectAtMs: this.#clock.monotonicNowMs() + maxWaitMs,
         start() {
           window.waiting.delete(call)
           enter()
@@ -91,10 +104,9 @@ export class TransferWindows {
   }
 
   #startWaiting(window: Window): void {
-    const { maxBytes, maxWaitMs } = this.#limits
     for (const call of window.waiting) {
-      if (this.#clock.monotonicNowMs() - call.sinceMs > maxWaitMs) call.reject()
-      else if (window.bytesInFlight < maxBytes) call.start()
+      if (this.#clock.monotonicNowMs() > call.rejectAtMs) call.reject()
+      else if (window.bytesInFlight < this.#limits.maxBytes) call.start()
       else return
     }
   }

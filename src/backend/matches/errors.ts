@@ -63,3 +63,6 @@ export class RulesThrottledError extends MatchRejectedError {
     super('rate_limited', message)
   }
 }
+
+/** The event was throttled for the server's load, and not for the time that its sender has used. */
+export class RulesBusyError extends RulesThrottledError {}

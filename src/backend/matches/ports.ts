@@ -31,6 +31,8 @@ export interface Expiring {
 export interface WriteOptions extends Expiring {
   /** Lets a busy store delay the write by a few milliseconds, so that more writes share its commit. */
   readonly canWait?: boolean | undefined
+  /** The store limit calls this when the write has finished waiting, and sends the result as the row's data. */
+  readonly dataWhenSent?: (() => string) | undefined
 }
 
 /** A `local` read can be stale. A `serial` read sees every acknowledged write, from any site. */

@@ -13,6 +13,11 @@ export const MAX_QUEUED_CALLS = 20_000
  * overloaded store would get only calls that are about to be abandoned.
  */
 const MAX_WAIT_RATIO = 1 / 2
+/**
+ * The call that would be shed soonest starts first. A move that waits in another priority's queue has a much later
+ * deadline than the calls around it, and they would all overtake it.
+ */
+const MAX_WAIT_MS = { move: Infinity, other: 5_000 }
 /** The store counts as overloaded for `OVERLOAD_MEMORY_MS` after a call was shed or waited this long. */
 const OVERLOAD_WAIT_MS = 1_000
 const OVERLOAD_MEMORY_MS = 5_000
@@ -109,7 +114,8 @@ export class StoreLimit {
     const queue = this.#queues[priority]
     if (queue.length >= MAX_QUEUED_CALLS) return this.#shed(queue)
     const queuedAtMs = this.#runtime.monotonicNowMs()
-    const shedAtMs = queuedAtMs + deadline.remainingMs() * MAX_WAIT_RATIO
+    const maxWaitMs = MAX_WAIT_MS[priority === 'move' ? 'move' : 'other']
+    const shedAtMs = queuedAtMs + Math.min(deadline.remainingMs() * MAX_WAIT_RATIO, maxWaitMs)
     return new Promise((resolve) => {
       queue.length += 1
       const cancel = queue.calls.add(shedAtMs, () => {

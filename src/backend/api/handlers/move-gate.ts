@@ -4,15 +4,15 @@ import type { Caller } from '../../../platform/http/callers.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 import { MOVES_PER_SECOND } from '../../matches/match-config.ts'
 
-export type MovePriority = 'high' | 'normal' | 'low'
+export type MovePriority = 'normal' | 'low'
 
 const LIMITS = { burstUnits: MOVES_PER_SECOND, msPerUnit: 1_000 / MOVES_PER_SECOND }
 const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`
 
 /**
- * Decides when a move's time starts. A player's only move in flight enters its match's queue at once, and then skips
- * the load shedder's backlog, because the opponent's turn starts at that time too. Any other move waits in the backlog
- * first, on its sender's clock. A flood therefore gets at most five moves per account and second ahead of the others.
+ * Decides when a move's time starts. A player's only move in flight enters its match's queue at once, and waits for the
+ * load shedder there. Any other move waits in the backlog first, on its sender's clock. A flood therefore gets at most
+ * five moves per account and second ahead of the others.
  */
 export class MoveGate {
   readonly #attempts: TokenBuckets
@@ -22,14 +22,14 @@ export class MoveGate {
     this.#attempts = new TokenBuckets(runtime, LIMITS)
   }
 
-  /** If the move has not waited for the load shedder yet, `apply` receives a function that does. */
+  /** A move for which `isOnlyMove` is true has not waited for the load shedder yet. */
   async run<T>(
     caller: Caller,
     waitForShedder: (priority: MovePriority) => Promise<void>,
-    apply: (admit?: () => Promise<void>) => Promise<T>,
+    apply: (isOnlyMove: boolean) => Promise<T>,
   ): Promise<T> {
     // The studio's backend moves for many players, so it has no limit.
-    if (caller.kind !== 'player') return apply(() => waitForShedder('high'))
+    if (caller.kind !== 'player') return apply(true)
 
     const { userId } = caller
     if (!this.#attempts.tryCharge(userId, 1)) {
@@ -41,10 +41,10 @@ export class MoveGate {
 
     if (this.#movingUserIds.has(userId)) {
       await waitForShedder('normal')
-      return apply()
+      return apply(false)
     }
 
     this.#movingUserIds.add(userId)
-    return apply(() => waitForShedder('high')).finally(() => this.#movingUserIds.delete(userId))
+    return apply(true).finally(() => this.#movingUserIds.delete(userId))
   }
 }

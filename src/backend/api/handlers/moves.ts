@@ -28,7 +28,7 @@ const RESPONSE_MARGIN_MS = 5_000
 const ROUTE_NAME = '/game/matches/{match_id}/moves'
 
 export interface MovesDeps extends RequestContextDeps, RequestLogDeps {
-  readonly matches: Pick<MatchService, 'move'>
+  readonly matches: Pick<MatchService, 'move' | 'isKnownMember'>
   readonly loadShedder: LoadShedder
   readonly pendingMoves: Pick<PendingMoves, 'find' | 'add'>
   readonly viewer: MatchViewer
@@ -97,18 +97,18 @@ export class Moves {
   /** A move that has to wait in the backlog is parsed afterward, so that a flood costs little until then. */
   #apply(parse: () => ParsedMove, locals: RequestLocals, isDisconnected: () => boolean): Promise<Match> {
     const { matches, loadShedder, pendingMoves } = this.#deps
-    const waitForShedder = (priority: MovePriority) => {
-      if (priority === 'high') return loadShedder.admitMove(locals, isDisconnected)
-      return priority === 'low'
-        ? loadShedder.admitWhenIdle(locals)
-        : loadShedder.admit(locals, isDisconnected)
-    }
+    const waitForShedder = (priority: MovePriority) =>
+      priority === 'low' ? loadShedder.admitWhenIdle(locals) : loadShedder.admit(locals, isDisconnected)
 
-    return this.#gate.run(locals.caller, waitForShedder, async (admit) => {
+    return this.#gate.run(locals.caller, waitForShedder, async (isOnlyMove) => {
       const body = parse()
       locals.userId = body.user_id
       locals.matchId = body.match_id
-      locals.priority = 'high'
+
+      // Guests are free, and so are the IDs of matches that do not exist. Such moves must not delay real ones.
+      const hasPriority =
+        locals.caller.kind !== 'player' || matches.isKnownMember(body.match_id, body.user_id)
+      if (hasPriority) locals.priority = 'high'
 
       const move = {
         userId: body.user_id,
@@ -120,11 +120,13 @@ export class Moves {
       if (earlierCopy) return earlierCopy
 
       // Only a player's first move in flight may wait for long. Otherwise, 100 guests could queue 500 moves per second.
-      if (!admit) return matches.move(body.match_id, move, locals.context)
+      if (!isOnlyMove) return matches.move(body.match_id, move, locals.context)
+
+      const admit = () => loadShedder.admitMove(locals, isDisconnected, { skipsBacklog: hasPriority })
       return pendingMoves.add(
         body.match_id,
         move,
-        { isDisconnected, budget: locals.budget },
+        { isDisconnected, hasPriority, budget: locals.budget },
         (deadline, isAbandoned) => matches.move(body.match_id, move, { deadline }, { admit, isAbandoned }),
       )
     })

@@ -31,6 +31,8 @@ type ApplyMove = (deadline: Deadline, isAbandoned: () => boolean) => Promise<Mat
 
 interface Sender {
   readonly isDisconnected: () => boolean
+  /** Only a move with priority shows that the server is behind. Any guest can make the others wait. */
+  readonly hasPriority: boolean
   readonly budget?: ByteBudget | undefined
 }
 
@@ -43,8 +45,9 @@ interface PendingMove {
 export class PendingMoves {
   readonly #deps: PendingMovesDeps
   readonly #alarm: Alarm
-  /** Oldest first. */
   readonly #moves = new Set<PendingMove>()
+  /** Oldest first. */
+  readonly #priorityMoves = new Set<PendingMove>()
   readonly #outcomes = new Map<string, Promise<Match>>()
 
   constructor(deps: PendingMovesDeps) {
@@ -53,7 +56,7 @@ export class PendingMoves {
   }
 
   get isBehind(): boolean {
-    const [move] = this.#moves.values().drop(MIN_DELAYED_MOVES - 1)
+    const [move] = this.#priorityMoves.values().drop(MIN_DELAYED_MOVES - 1)
     return move !== undefined && this.#deps.runtime.monotonicNowMs() - move.arrivedAtMs >= MIN_DELAY_MS
   }
 
@@ -71,11 +74,12 @@ export class PendingMoves {
     return outcome.finally(() => this.#outcomes.delete(key))
   }
 
-  async #track({ isDisconnected, budget }: Sender, apply: ApplyMove): Promise<Match> {
+  async #track({ isDisconnected, hasPriority, budget }: Sender, apply: ApplyMove): Promise<Match> {
     const { runtime } = this.#deps
     const deadline = runtime.deadline(MAX_MOVE_WAIT_MS, { priority: 'move', budget })
     const move = { arrivedAtMs: runtime.monotonicNowMs(), deadline }
     this.#moves.add(move)
+    if (hasPriority) this.#priorityMoves.add(move)
     this.#alarm.wakeBy(move.arrivedAtMs + MAX_WAIT_WITHOUT_STORE_MS)
 
     const isAbandoned = () =>
@@ -86,6 +90,7 @@ export class PendingMoves {
     } finally {
       deadline.dispose()
       this.#moves.delete(move)
+      this.#priorityMoves.delete(move)
       if (this.#moves.size === 0) this.#alarm.cancel()
     }
   }

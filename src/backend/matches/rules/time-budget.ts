@@ -98,6 +98,16 @@ export class TimeBudget {
     return this.isSuspended(caller) || (this.#callers.get(caller)?.interruptedCpuMs ?? 0) >= SLOW_MS / 2
   }
 
+  /** True if the caller's own calls give no reason to throttle it. */
+  isLight(caller: string): boolean {
+    const history = this.#callers.get(caller)
+    if (!history) return true
+
+    const nowMs = this.#clock.monotonicNowMs()
+    const hasTimedOut = nowMs - history.timedOutAtMs < MEMORY_MS
+    return !hasTimedOut && !isHeavy(history, nowMs) && history.debt.at(nowMs) < MAX_CALLER_DEBT_MS
+  }
+
   /** True if a caller who did nothing wrong was rejected, and may not have retried yet. */
   get isOverloaded(): boolean {
     return this.#clock.monotonicNowMs() - this.#overloadedAtMs < RETRY_WINDOW_MS

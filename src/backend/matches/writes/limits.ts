@@ -10,6 +10,7 @@ import { TIMER_GRACE_MS } from './catch-up.ts'
 export const MAX_LOCK_MS = 2_000
 /** Clients keep trying for two minutes, so a move that reaches this limit still gets another attempt. */
 export const MAX_MOVE_WAIT_MS = 60_000
+const OVERLOAD_RETRY_MS = { min: 250, max: 1_000 }
 const BACKOFF_STEP_MS = 20
 /** A longer wait could let another server's timer overtake a move that was in time. */
 const MAX_BACKOFF_MS = 0.75 * TIMER_GRACE_MS
@@ -34,6 +35,11 @@ export function tooManyQueued(): MatchRejectedError {
     'rate_limited',
     'Too many requests for this ticket or match are pending. Send one at a time.',
   )
+}
+
+/** Waits before a move or a timer tries an overloaded store, or busy rules, again. */
+export function waitOutOverload(runtime: Runtime): Promise<void> {
+  return runtime.sleep(between(runtime.random('matches'), OVERLOAD_RETRY_MS.min, OVERLOAD_RETRY_MS.max))
 }
 
 /** The first retry is immediate. */

@@ -84,15 +84,20 @@ export class LoadShedder {
   }
 
   /**
-   * Resolves when a move may run, however long that takes. Such a move skips the backlog of other requests.
+   * Resolves when a move may run, however long that takes.
    *
    * It is rejected if its queue is full, or if its sender had left before it was read.
    * That happens after a freeze, when the player has long since sent the move to another server.
    */
-  async admitMove(locals: RequestLocals, isDisconnected: () => boolean): Promise<void> {
-    if (this.#highPriorityQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
+  async admitMove(
+    locals: RequestLocals,
+    isDisconnected: () => boolean,
+    { skipsBacklog = true } = {},
+  ): Promise<void> {
+    const queue = skipsBacklog ? this.#highPriorityQueue : this.#queue
+    if (queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
 
-    const admitted = this.#wait((resume) => this.#highPriorityQueue.push(resume))
+    const admitted = this.#wait((resume) => queue.push(resume))
     await this.#nextTurn()
     if (isDisconnected()) this.#rejectRequest(locals, false)
     await admitted

@@ -9,9 +9,9 @@ function setUp(maxWaitMs = Infinity) {
   const { runtime, advance } = manualRuntime()
   const windows = new TransferWindows(runtime, { maxBytes: WINDOW_BYTES, maxWaitMs })
   const started: string[] = []
-  const run = (key: string, name: string, timeoutMs = 5_000) =>
+  const run = (owner: string, name: string, { timeoutMs = 5_000, isPatient = false } = {}) =>
     windows.run(
-      key,
+      { owner, isPatient },
       () => WINDOW_BYTES / 2,
       runtime.deadline(timeoutMs),
       () => {
@@ -37,7 +37,7 @@ it("[LOAD-1917] keeps one sender's burst waiting in order, while other senders' 
 it('never sends a call whose deadline passes while it waits', async () => {
   const { advance, started, run } = setUp()
   for (const name of ['a1', 'a2']) void run('a', name)
-  const outcome = run('a', 'late', CALL_MS / 2).catch((error: unknown) => error)
+  const outcome = run('a', 'late', { timeoutMs: CALL_MS / 2 }).catch((error: unknown) => error)
   void run('a', 'a3')
 
   await advance(2 * CALL_MS)

@@ -11,14 +11,14 @@ function gateWithBacklog() {
   const gate = new MoveGate(runtime)
   const startMs = runtime.monotonicNowMs()
   const elapsedMs = () => runtime.monotonicNowMs() - startMs
-  const admit = (priority: MovePriority) => runtime.sleep(priority === 'high' ? 10 : BACKLOG_MS)
+  const admit = () => runtime.sleep(BACKLOG_MS)
 
   function move(userId: string) {
     const caller = { kind: 'player', userId } as Caller
     return gate
-      .run(caller, admit, async (wait) => {
+      .run(caller, admit, async (isOnlyMove) => {
         const queuedAtMs = elapsedMs()
-        await wait?.()
+        if (isOnlyMove) await runtime.sleep(10)
         return { queuedAtMs, doneAtMs: elapsedMs() }
       })
       .catch((error: unknown) => ({ code: Object(error).code, doneAtMs: elapsedMs() }))

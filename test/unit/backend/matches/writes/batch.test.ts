@@ -57,19 +57,6 @@ describe('a batch', () => {
     expect(store.writes).toBe(2)
   })
 
-  it('[LOAD-1744] fires a missed timer at the current time if the late move has waited for long', async () => {
-    const { match, regional, runtime, reduce, advance } = await startMatch()
-    const context = { deadline: runtime.deadline(60_000) }
-    const move = { userId: 'bob', moveJson: '1', stateVersion: 0 }
-    await advance(5_100)
-    const arrivedAtMs = runtime.wallNowMs()
-    void regional.appDeps.matches.move(match.matchId, move, context, { admit: () => runtime.sleep(1_500) })
-    await advance(2_000)
-
-    const timer = reduce.mock.calls.find(([, event]) => event.type === 'timer')
-    expect(timer?.[2].nowMs).toBeGreaterThanOrEqual(arrivedAtMs + 1_500)
-  })
-
   it('[LOAD-1740] does not delay a shutdown while its timer waits for the store', async () => {
     const { regional, connect, faults, advance } = await startMatch()
     connect('ann')
