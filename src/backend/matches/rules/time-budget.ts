@@ -98,14 +98,14 @@ export class TimeBudget {
     return this.isSuspended(caller) || (this.#callers.get(caller)?.interruptedCpuMs ?? 0) >= SLOW_MS / 2
   }
 
-  /** True if the caller's own calls give no reason to throttle it. */
+  /** True if the caller's own calls use little CPU time. A busy machine can still interrupt them. */
   isLight(caller: string): boolean {
     const history = this.#callers.get(caller)
     if (!history) return true
 
     const nowMs = this.#clock.monotonicNowMs()
     const hasTimedOut = nowMs - history.timedOutAtMs < MEMORY_MS
-    return !hasTimedOut && !isHeavy(history, nowMs) && history.debt.at(nowMs) < MAX_CALLER_DEBT_MS
+    return !hasTimedOut && !isHeavy(history, nowMs)
   }
 
   /** True if a caller who did nothing wrong was rejected, and may not have retried yet. */

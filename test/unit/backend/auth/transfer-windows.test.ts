@@ -45,7 +45,7 @@ it('never sends a call whose deadline passes while it waits', async () => {
   expect(started).toEqual(['a1', 'a2', 'a3'])
 })
 
-it('[LOAD-1919] rejects a call that has waited for too long', async () => {
+it('[LOAD-1917] rejects a call that has waited for too long', async () => {
   const { advance, started, run } = setUp(1.5 * CALL_MS)
   const outcomes = ['a1', 'a2', 'a3', 'a4', 'a5'].map((name) =>
     run('a', name).catch((error: unknown) => error),
@@ -54,4 +54,12 @@ it('[LOAD-1919] rejects a call that has waited for too long', async () => {
   await advance(3 * CALL_MS)
   expect(await outcomes.at(-1)).toMatchObject({ code: 'overloaded' })
   expect(started).toEqual(['a1', 'a2', 'a3', 'a4'])
+})
+
+it('[LOAD-2302] lets a patient call wait until its deadline', async () => {
+  const { advance, started, run } = setUp(CALL_MS / 2)
+  for (const name of ['a1', 'a2', 'a3', 'a4', 'a5']) void run('a', name, { isPatient: true })
+
+  await advance(2 * CALL_MS)
+  expect(started).toHaveLength(5)
 })

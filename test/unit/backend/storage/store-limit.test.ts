@@ -43,6 +43,15 @@ describe('the queue', () => {
     expect([started[0], count('high'), count('normal'), count('low')]).toEqual(['high', 16, 8, 2])
   })
 
+  it('[LOAD-2302] lets later calls overtake a call with a long deadline for only a few seconds', async () => {
+    const { runtime, advance, call, started, finishOne } = fullLimit()
+    void call('long', 'normal', runtime.deadline(60_000))
+    await advance(3_000)
+    void call('later')
+    await finishOne()
+    expect(started).toEqual(['long'])
+  })
+
   it('[LOAD-2] starts a call with a short deadline before calls that can wait longer', async () => {
     const { runtime, call, started, finishOne } = fullLimit()
     void call('patient')

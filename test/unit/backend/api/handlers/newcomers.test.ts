@@ -1,12 +1,12 @@
 // Tests whom a server rejects while its running matches are waiting.
 import { expect, it, jest } from '@jest/globals'
-import { ALICE, MALLORY, matchServer, OPERATOR } from '#support/backend/match-fixture.ts'
+import { ALICE, MALLORY, matchServer, OPERATOR, playerToken } from '#support/backend/match-fixture.ts'
 
 const LATE_MOVES = 16
 const WAIT_MS = 2_000
 
 /** Alice is in a match, and other matches' moves have been waiting for a second. */
-async function serverWithLateMoves({ isSaturated = true, count = LATE_MOVES } = {}) {
+async function serverWithLateMoves({ isSaturated = true, count = LATE_MOVES, areStrangers = false } = {}) {
   const server = matchServer('protected', {}, isSaturated ? { idleMs: () => 0 } : {})
   const path = await server.startMatch('secrets')
   const { store, runtime, advance, send } = server
@@ -24,7 +24,11 @@ async function serverWithLateMoves({ isSaturated = true, count = LATE_MOVES } = 
   })
 
   const move = { user_id: 'carol', update_id: 'one', state_version: 1, move: 1 }
-  const moves = Promise.all(matchIds.map((id) => send(OPERATOR, `POST /game/matches/${id}/moves`, move)))
+  const post = (id: string) =>
+    areStrangers
+      ? send(playerToken(id), `POST /game/matches/${id}/moves`, { ...move, user_id: id })
+      : send(OPERATOR, `POST /game/matches/${id}/moves`, move)
+  const moves = Promise.all(matchIds.map(post))
   await allArrived.promise
   await advance(1_000)
   return { ...server, path, catchUp: () => advance(WAIT_MS).then(() => moves) }
@@ -63,6 +67,7 @@ it('[LOAD-1742] a player in a match can start a new session, read the ticket and
 it.each([
   ['the server is not saturated', { isSaturated: false }],
   ['only a few moves are late', { count: LATE_MOVES - 1 }],
+  ['the late moves are for matches that their senders are not in', { areStrangers: true }],
 ])('[LOAD-1742] a newcomer gets in if %s', async (_title, options) => {
   const { send, catchUp } = await serverWithLateMoves(options)
   await send(MALLORY, ...START).expect(201)
