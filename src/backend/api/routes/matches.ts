@@ -119,6 +119,9 @@ export function matchesRouter(
         ? toActor(req, caller)
         : { kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) }
 
+      // A page is admitted as a whole. If its chunks were rejected after its row had used up the budget, each retry
+      // would use it up again.
+      res.locals.budget = res.locals.budget?.admit('read')
       const page = await matches.readLog(matchId(req, res), actor, { after, userId }, context)
       sendJson(res, logPageView(page, actor.kind !== 'player' && userId === undefined))
     })

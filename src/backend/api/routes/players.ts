@@ -4,6 +4,7 @@ import { type Caller, checkUser } from '../../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed, sendSerializedJson } from '../../../platform/http/express.ts'
 import { parseJsonObject } from '../../../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
+import type { RateLimiter } from '../../auth/rate-limiter.ts'
 import { canReadProtectedMetadata, scoreWriteError, type ScoreWriters } from '../../auth/score-access.ts'
 import { toState } from '../../players/player-row.ts'
 import type { PlayerService } from '../../players/player-service.ts'
@@ -22,6 +23,7 @@ import { noQuery, validate } from '../validation/validate.ts'
 export interface PlayersRouterDeps {
   readonly players: Omit<PlayerService, 'erase'>
   readonly scoreWriters: ScoreWriters
+  readonly rateLimiter: Pick<RateLimiter, 'openBudget'>
 }
 
 /**
@@ -29,7 +31,7 @@ export interface PlayersRouterDeps {
  * which would round them.
  */
 export function playersRouter(
-  { players, scoreWriters }: PlayersRouterDeps,
+  { players, scoreWriters, rateLimiter }: PlayersRouterDeps,
   { allow, jsonBytes, shedLoad, newcomers }: Middleware,
 ): Router {
   const router = createRouter()
@@ -40,8 +42,9 @@ export function playersRouter(
       const { limit } = validate(bestPlayersQuery, req.query)
       newcomers.checkCapacity(res.locals)
       const best = await players.cachedBest(limit, res.locals.context)
-      // The ranking is cached, so no store call has checked the budget.
-      res.locals.budget?.admit('read')
+      // The ranking is cached, so no store call has checked the budget. Strangers' metadata decides its size, so it
+      // uses the spectators' budget, and cannot keep the guests at an address from reading their matches.
+      res.locals.budget = rateLimiter.openBudget(res.locals.caller, { isSpectating: true })?.admit('read')
       sendSerializedJson(res, rankingJson(best))
     })
     .all(methodNotAllowed)

@@ -227,6 +227,58 @@ describe('the byte budget of an account', () => {
   })
 })
 
+describe('a page of a log', () => {
+  /** Alice's match has the largest state, and a log with one chunk in the store. */
+  async function startLoggedMatch() {
+    const server = meteredServer()
+    const id = await server.startLobby('live', 'alice')
+    for (const move of ['log', 'log', 'log', 'grow']) await server.move('alice', id, move)
+    const readPage = (after: number, token = ALICE) =>
+      server.send(token, `GET /game/matches/${id}/log?after=${after}`)
+    return { ...server, id, readPage }
+  }
+
+  it('[LOAD-2362] does not read the row of a match that the server follows', async () => {
+    const { connect, traffic, readPage } = await startLoggedMatch()
+    await connect('alice', new Client())
+    traffic.readBytes = 0
+
+    const { body } = await readPage(0).expect(200)
+    expect([body.entries.length, body.through, traffic.readBytes]).toEqual([3, 5, 0])
+  })
+
+  it('[LOAD-2362] is the last one only if it includes a write that the server has not heard of', async () => {
+    const { connect, store, runtime, id, readPage } = await startLoggedMatch()
+    await connect('alice', new Client())
+    const deadline = runtime.deadline(1_000)
+    const { version = 0, data = '' } = (await store.read('matches', id, 'serial', deadline)) ?? {}
+    const next = { version: version + 1, data: JSON.stringify({ ...JSON.parse(data), stateVersion: 6 }) }
+    await store.compareAndSet('matches', id, version, next, deadline)
+
+    expect((await readPage(0)).body).toMatchObject({ through: 5, has_more: true })
+    expect((await readPage(5)).body).toMatchObject({ through: 6, has_more: false })
+    expect((await readPage(5)).body).toMatchObject({ through: 6, has_more: false })
+  })
+
+  it('[LOAD-2362] needs a seat and a budget, even if it needs no store call', async () => {
+    const server = await startLoggedMatch()
+    await server.connect('alice', new Client())
+    await server.readPage(0, BOB).expect(404)
+
+    useUpBudget(server, 'alice')
+    await server.readPage(3).expect(429)
+  })
+
+  it('[LOAD-2363] is not rejected after its row has used up the budget', async () => {
+    const server = await startLoggedMatch()
+    useUpBudget(server, 'alice')
+    await server.advance(1_010)
+
+    await server.readPage(0).expect(200)
+    await server.readPage(0).expect(429)
+  })
+})
+
 describe('the byte budget of an address', () => {
   const GUS = guestToken('gus')
 
@@ -240,6 +292,19 @@ describe('the byte budget of an address', () => {
     expect(body.detail).toContain('the guests at this address')
     await server.send(ALICE, `GET /game/matches/${aliceId}`).expect(200)
     await server.send(GUS, `GET /game/matches/${gusId}/public`).expect(200)
+  })
+
+  it("[LOAD-2364] is not used up by strangers' metadata on the leaderboard, which has a limit of its own", async () => {
+    const server = meteredServer()
+    const id = await server.startLobby('daily', 'gus')
+    for (let score = 0; score < 100; score++)
+      await server.send(OPERATOR, `PUT /game/players/p${score}`, { score, metadata: FULL_METADATA })
+
+    let bytes = 0
+    for (let index = 0; index < 35; index++)
+      bytes += Buffer.byteLength((await server.send(guestToken(`guest-${index}`), 'GET /game/players')).text)
+    expect(Math.floor(bytes / MIB)).toBe(32)
+    await server.send(GUS, `GET /game/matches/${id}`).expect(200)
   })
 
   it('[LOAD-1917] lets only a window of reads start when its guests all reconnect at once', async () => {
