@@ -155,7 +155,7 @@ const SUBJECTS: readonly Subject[] = [
       ],
       [
         '[Bytes](#bytes-of-a-request) of matches, logs and scores',
-        `${byteRate(ADDRESS_KIB)}. Spectators have a separate budget of the same size, which is enough for about 45 spectators of a 64 KiB view.`,
+        `${byteRate(ADDRESS_KIB)}. Spectators have a separate budget of the same size, which is enough for about 45 spectators of a 64 KiB view. Requests for the leaderboard use that budget too.`,
         'The same as for one player. Connected guests can still move with their reserves.',
       ],
       [
@@ -499,7 +499,26 @@ export function limits(): string {
       "- **Pushed updates are free,** so an opponent's moves do not spend your budget.",
       `- **First views are free,** so a reconnect does not need the budget. A first view is the match that a new socket starts with, or one that it opens with \`watch_matches\`. A player gets ${rate(rates.FREE_FIRST_VIEWS)}, and pays for further ones. A further socket closes with 4429 if the budget is used up.`,
       `- **Moves and other changes use a reserve first.** Each account and each connected guest has ${byteRate(RESERVE_KIB)}.`,
+      "- **A connected player's log usually costs only its entries** while the match is running. A page with `has_more: false` also costs the match's row.",
     ].join('\n'),
+    'Many guests at one address, such as a school, reach these limits in three situations. The clients retry, so the guests only wait. Players with accounts do not share a budget.',
+    table(
+      ['Situation', 'Wait'],
+      [
+        [
+          'The guests list their matches at once, and the store is far away. A read counts as at least 4 KiB until it returns, or as an eighth of the largest state that any queue allows if that is more.',
+          'At 150 ms from the store, an address reads up to 1,700 matches per second, or 430 if a queue allows 128 KiB. 144 lists of 20 tiny matches take 2 to 5 seconds, or 7 to 11.',
+        ],
+        [
+          'The guests reload at once, and their states are large. Each page requests its ticket, which costs the row of its match.',
+          'The burst covers about 250 rows of 128 KiB. The last of 300 such guests can move after 4 to 7 seconds, or after 9 at 150 ms from the store.',
+        ],
+        [
+          'The guests request the leaderboard, and its 100 players have the largest metadata, which makes it 1.2 MB.',
+          "An address gets 28 responses at once, then 2.6 per second, and its spectators wait too. A socket's `watch('top')` costs no bytes.",
+        ],
+      ],
+    ),
   )
 }
 
