@@ -23,7 +23,7 @@ export function createEngine(config: MatchConfig, nowMs: number, log: Logger) {
     ...deps,
     rules,
     state: rules.view,
-    peers: { isGone: () => false },
+    peers: { isGone: () => false, isUnconfirmed: () => false },
     outageMonitor: { isInOutage: false },
   }
 }

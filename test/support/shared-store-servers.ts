@@ -87,6 +87,7 @@ export class Servers {
       peerLeases,
       outageMonitor,
       peerMonitor: () => peerMonitor,
+      saturation: { isLoopSaturated: false },
       reportDiscard: failOnDiscard,
       runtime,
       log,

@@ -41,6 +41,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       ...deps.matchmaking,
       region: config.region,
       storeLimit,
+      saturation: deps.saturation,
       loadShedder,
       health,
       findRegion,

@@ -7,10 +7,12 @@ import type { Actor } from '#src/backend/matches/match-access.ts'
 import type { StateUpdate } from '#src/backend/matches/match-state.ts'
 import type { Allocation, AllocationRequest, Allocator, MatchStore } from '#src/backend/matches/ports.ts'
 import type { OnTask } from '#src/backend/matches/tasks/on-task.ts'
+import type { WriteNotice } from '#src/backend/matches/writes/write-arbiter.ts'
 import type { MatchmakingMetrics } from '#src/backend/matchmaking/ports.ts'
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
 import type { TicketRequest } from '#src/backend/matchmaking/ticket.ts'
-import type { MeshMember } from '#src/backend/regions/discovery/mesh-port.ts'
+import type { Mesh, MeshMember } from '#src/backend/regions/discovery/mesh-port.ts'
+import { SlowPeers } from '#src/backend/regions/discovery/slow-peers.ts'
 import type { HealthProblem } from '#src/backend/regions/health/health-problems.ts'
 import type { RegionInstance } from '#src/backend/regions/region.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
@@ -58,6 +60,7 @@ export function createCluster(
   const discards: string[] = []
   /** The direct messages with match rows, and the user IDs whose versions were broadcast. */
   const sent = { messages: [] as string[], broadcasts: [] as string[] }
+  const notices: WriteNotice[] = []
   /** Tests replace these members to inject faults. */
   const faults = {
     store: { ...memory } satisfies MatchStore,
@@ -70,6 +73,10 @@ export function createCluster(
     dropsReports: false,
     /** The number of direct messages with match rows that are lost next. */
     lostMessages: 0,
+    /** How long a server takes to read a ping or a message with match rows. */
+    responseMs: { main: 0, regional: 0 },
+    saturation: { isSaturated: false, isLoopSaturated: false },
+    admitTimer: async (_server: string) => {},
     problem: undefined as HealthProblem | undefined,
     measured: {},
     clock: { isSwitching: false },
@@ -82,17 +89,32 @@ export function createCluster(
     status: name === 'main' && !faults.isMainAlive ? 'dead' : 'alive',
     descriptor: { ...REGISTRATION, region: name, role: name, ...main.descriptor },
   })
-  const sendMatches = async (name: string, json: string) => {
-    const receiver = name === 'main' ? main : regional
-    sent.messages.push(json)
-    if (faults.dropsEvents || faults.lostMessages > 0) {
-      faults.lostMessages = Math.max(0, faults.lostMessages - 1)
-      await runtime.sleep(1_000)
-      return false
+  const send: Mesh['send'] = async (name, topic, json, timeoutMs) => {
+    if (topic === 'offers') {
+      if (!faults.dropsOffers) main.receiveOffers(json)
+      return !faults.dropsOffers
     }
-    receiver.matches.receive(json)
-    return true
+
+    const isLost = faults.dropsEvents || (topic === 'matches' && faults.lostMessages > 0)
+    if (topic === 'matches') {
+      sent.messages.push(json)
+      faults.lostMessages = Math.max(0, faults.lostMessages - 1)
+    }
+    const timeOut = () => runtime.sleep(timeoutMs).then(() => false)
+    if (isLost) return timeOut()
+
+    const receive = () => {
+      if (topic === 'matches') (name === 'main' ? main : regional).matches.receive(json)
+      return true
+    }
+    const responseMs = faults.responseMs[name === 'main' ? 'main' : 'regional']
+    if (responseMs === 0) return receive()
+    const timeout = timeOut()
+    const response = runtime.sleep(responseMs).then(() => (faults.dropsEvents ? timeout : receive()))
+    return Promise.race([response, timeout])
   }
+  // Each server sends only to the other one, so they can share this.
+  const slowPeers = new SlowPeers({ send, saturation: faults.saturation, runtime })
   const createServer = (self: string): ReturnType<typeof memoryMatchmaking> =>
     memoryMatchmaking(
       runtime,
@@ -101,6 +123,8 @@ export function createCluster(
         store: faults.store,
         storeLimit: faults.storeLimit,
         health: faults,
+        saturation: faults.saturation,
+        loadShedder: { admitTimer: () => faults.admitTimer(self) },
         metrics: metrics[self],
         onTask: taskHooks[self],
         reportDiscard: (kind) => void discards.push(kind),
@@ -134,12 +158,8 @@ export function createCluster(
           },
           members: () => [member('main', self), member('regional', self)],
           leases: [],
-          async send(name, topic, json) {
-            if (topic === 'ping') return !faults.dropsEvents || runtime.sleep(1_000).then(() => false)
-            if (topic === 'matches') return sendMatches(name, json)
-            if (!faults.dropsOffers) main.receiveOffers(json)
-            return !faults.dropsOffers
-          },
+          isSlow: (runId) => runId !== self && slowPeers.isSlow(runId),
+          send: (...message) => slowPeers.send(...message),
           queryReports: async () => ({
             silent: [],
             responses: new Map(
@@ -151,6 +171,7 @@ export function createCluster(
         },
         publisher: {
           writeDelayed(notice) {
+            notices.push(notice)
             if (!faults.dropsEvents) (self === 'main' ? regional : main).matches.writeArbiter.receive(notice)
           },
           matchChanged(...change) {
@@ -271,6 +292,8 @@ export function createCluster(
     memory,
     faults,
     sent,
+    notices,
+    slowPeers,
     allocations,
     deliveries,
     /** The fields of each error in the log. */

@@ -128,7 +128,7 @@ async function queryServers(cluster: NewerCluster): Promise<void> {
 
   const mesh = cluster.meshes.get('eu')
   expect(await cluster.settle(Promise.resolve(mesh?.queryStoreHealth(['us:8080'])))).toBe(true)
-  expect(await cluster.settle(Promise.resolve(mesh?.send('us:8080', 'ping', '')))).toBe(true)
+  expect(await cluster.settle(Promise.resolve(mesh?.send('us:8080', 'ping', '', 1_000)))).toBe(true)
 }
 
 function expectEveryKindSent({ sent }: NewerCluster): void {

@@ -1,4 +1,5 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
+import type { PeerMonitor } from '../../regions/outages/peer-monitor.ts'
 import { expireMatch } from '../life-cycle.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
 import { connectedMembers, hasPresence } from '../presence/presence.ts'
@@ -10,6 +11,7 @@ export const TIMER_GRACE_MS = 400
 
 export interface CatchUpDeps extends TakeoverDeps {
   readonly rules: Pick<RulesEngine, 'fireTimer' | 'isTimerDue'>
+  readonly peers: TakeoverDeps['peers'] & Pick<PeerMonitor, 'isUnconfirmed'>
   readonly runtime: Runtime
 }
 
@@ -34,14 +36,21 @@ export function hasPassedDeadline(deps: CatchUpDeps, match: Match, atMs: number)
 /**
  * Returns how much longer a due timer must wait.
  * Otherwise, a player could cut off an opponent's last move with any request.
+ *
+ * The timer also waits for a member's server that is slow, which may not have read the move yet, or may have crashed.
+ * Nobody knows for how long, so the caller must check again after the returned time.
  */
-export function remainingGraceMs({ runId, clock, runtime }: CatchUpDeps, match: Match): number {
+export function remainingGraceMs({ runId, clock, peers, runtime }: CatchUpDeps, match: Match): number {
   if (!isRunningWithRules(match)) return 0
   if (hasPresence(match) && connectedMembers(match).every(({ server }) => server === runId)) return 0
 
   const nowMs = runtime.wallNowMs()
-  const delayMs = clock.timerDueAtMs(match, nowMs) - nowMs
-  return delayMs > 0 ? 0 : Math.max(0, delayMs + TIMER_GRACE_MS)
+  const overdueMs = nowMs - clock.timerDueAtMs(match, nowMs)
+  if (overdueMs < 0) return 0
+  if (overdueMs < TIMER_GRACE_MS) return TIMER_GRACE_MS - overdueMs
+  return connectedMembers(match).some(({ server }) => peers.isUnconfirmed(server, overdueMs))
+    ? TIMER_GRACE_MS
+    : 0
 }
 
 /** A lobby or a match without rules cannot pause for a jump of the cluster's time, so it expires by the old time. */

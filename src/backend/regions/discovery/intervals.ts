@@ -4,3 +4,7 @@
  */
 export const REGISTRY_INTERVAL_MS = 2_000
 export const JOIN_TIMEOUT_MS = 4_000
+/** Another server normally responds to a message within this time. */
+export const RESPONSE_MS = 1_000
+/** A saturated server responds late, but within this time. */
+export const LATE_RESPONSE_MS = 8_000

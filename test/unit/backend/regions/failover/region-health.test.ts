@@ -222,6 +222,7 @@ describe('region failure detection', () => {
     let readMs = 3_000
     const peerLeases = new PeerLeases(runtime)
     const discovery = new ServerDiscovery({
+      saturation: { isLoopSaturated: false },
       health: new ServerHealth({ registry: {}, peerLeases, runtime, log: silentLogger }),
       peerLeases,
       outageMonitor: NO_OUTAGES,

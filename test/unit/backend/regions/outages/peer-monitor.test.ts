@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { monitorPeers } from '#support/failure-detection.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { IDLE_STORE_LIMIT, NO_PEERS } from '#support/memory-matches.ts'
-import { Servers } from '#support/shared-store-servers.ts'
+import { mainAndEu, Servers } from '#support/shared-store-servers.ts'
 
 const IDLE = {
   discovery: NO_PEERS,
@@ -85,6 +85,56 @@ describe.each([2, 4])('a busy main server in a cluster of %i', (size) => {
       expect(main.peerMonitor.isSurging).toBe(true)
     },
   )
+})
+
+describe('on the real mesh', () => {
+  /** Sends a message and a ping to `eu` twice a second, while `eu` reads its sockets only once per turn. */
+  async function loadWithTurns(
+    { world, main, eu }: Awaited<ReturnType<typeof mainAndEu>>,
+    turns: number,
+    turnMs = 1_500,
+  ) {
+    const { runId } = eu.discovery
+    const name = eu.discovery.members().find(({ isSelf }) => isSelf)?.name ?? ''
+    const seen = { timeouts: 0, failures: 0, unreachable: 0 }
+    for (let turn = 0; turn < turns; turn++) {
+      eu.simProcess.pause()
+      for (let elapsedMs = 0; elapsedMs < turnMs; elapsedMs += 500) {
+        void main.discovery.send(name, 'matches', '').then((isSent) => (seen.timeouts += Number(!isSent)))
+        main.peerMonitor.check(runId)
+        await world.play(500)
+        seen.failures += main.peerMonitor.failures(runId).length
+        seen.unreachable += Number(main.discovery.peerName(runId) === undefined)
+      }
+      eu.simProcess.resume()
+      await world.play(100)
+    }
+    return seen
+  }
+
+  it('[LOAD-2330] a peer that has responded late misses no more messages, and does not count as failed', async () => {
+    const cluster = await mainAndEu()
+    await loadWithTurns(cluster, 2)
+    expect(await loadWithTurns(cluster, 20)).toEqual({ timeouts: 0, failures: 0, unreachable: 0 })
+  })
+
+  it('[LOAD-2330] a peer that responds late keeps getting its messages while the mesh suspects it', async () => {
+    const cluster = await mainAndEu()
+    await loadWithTurns(cluster, 1)
+    expect(await loadWithTurns(cluster, 3, 4_000)).toMatchObject({ timeouts: 0, unreachable: 0 })
+  })
+
+  it('[LOAD-2331] a peer that has caught up again fails a second after it freezes', async () => {
+    const cluster = await mainAndEu()
+    const { world, main, eu } = cluster
+    await loadWithTurns(cluster, 2)
+    await world.play(10_000)
+
+    eu.simProcess.pause()
+    main.peerMonitor.check(eu.discovery.runId)
+    await world.play(1_010)
+    expect(main.peerMonitor.failures(eu.discovery.runId)).toMatchObject([{ endMs: Infinity }])
+  })
 })
 
 it('[MATCH-427] a server in a crash loop does not let overload stop the clocks for long', async () => {
