@@ -2,8 +2,8 @@
 // window and for the store limit. The rules get its arrival time, so the wait costs Ann nothing. But they also start
 // Bob's turn of 15 seconds at 2 s, and he cannot see her move before it is stored. He would have only 5 seconds left.
 //
-// The wait therefore belongs to nobody. The match's clock stands still from the event that starts a turn until its write
-// is sent. Gamemesh does not know whose turn it is, so any event that sets a new timer counts as the start of a turn.
+// The wait therefore belongs to nobody. The match's clock stands still from the event that starts a turn until its
+// write is sent. Gamemesh does not know whose turn it is, so any event that sets a new timer counts as starting one.
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
 import type { MatchClock } from '../rules/match-clock.ts'

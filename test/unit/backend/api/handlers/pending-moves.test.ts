@@ -93,7 +93,7 @@ function createServer({ stateKib = 1, queue = {} as Partial<Queue> } = {}) {
     return turnsMs
   }
 
-  /** Starts a match for each player. The returned function sends one move for each, and returns the distinct outcomes. */
+  /** Starts a match for each player. The returned function makes them all move, and lists the outcomes once. */
   async function startMatches(callers: readonly (Caller & { userId: string })[]) {
     const matchIds: string[] = []
     for (const caller of callers) {
