@@ -104,10 +104,10 @@ function composeRegional(
   }
   return {
     starts: {
-      start: async (request, forwarded, context) => ({
-        kind: 'session',
-        result: await admission.start(request, forwarded, context),
-      }),
+      async start(request, forwarded, context, checkLoad) {
+        await checkLoad()
+        return { kind: 'session', result: await admission.start(request, forwarded, context) }
+      },
     },
     chooseRegion: relocateOnRegional(admission, servers, regionHealth, region),
     routingHints: { server_region: region },

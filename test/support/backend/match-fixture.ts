@@ -37,7 +37,7 @@ export const QUEUES = testQueues(
 export function matchServer(
   cluster: 'protected' | 'open' = 'protected',
   ports: Partial<MatchmakingPorts> = {},
-  deps: Pick<ComposeDeps, 'idleMs'> = {},
+  deps: Partial<Pick<ComposeDeps, 'idleMs' | 'client'>> = {},
 ) {
   const allocations: AllocationRequest[] = []
   const allocate = async (_url: string, request: AllocationRequest) =>

@@ -1,4 +1,4 @@
-import { DeadlineExceededError, OverloadedError } from '../../../base/errors.ts'
+import { DeadlineExceededError, OperatingError } from '../../../base/errors.ts'
 import type { RequestContext } from '../../../base/request-context.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { RegionFullError } from '../../sessions/errors.ts'
@@ -29,6 +29,9 @@ export type DispatchResult =
   /** A regional server's response, which the main server relays unchanged. */
   | { readonly kind: 'relayed'; readonly response: RegionResponse }
 
+/** Rejects if this server is too busy to host the session. */
+type CheckLoad = () => Promise<void>
+
 interface StartDispatcherDeps {
   readonly placer: Placer
   readonly gateway: RegionGateway
@@ -56,9 +59,17 @@ export class StartDispatcher {
   /**
    * Forwards a new request to a region. A request that was already forwarded is handled locally, which prevents a
    * forwarding loop if a region is registered with the main server's own address.
+   *
+   * `checkLoad` runs only before a local start, so that a saturated main server still sends players to idle regions.
    */
-  start(request: PlacedStartRequest, forwarded: boolean, context: RequestContext): Promise<DispatchResult> {
-    if (!forwarded) return this.#placeAndStart(request, context)
+  async start(
+    request: PlacedStartRequest,
+    forwarded: boolean,
+    context: RequestContext,
+    checkLoad: CheckLoad,
+  ): Promise<DispatchResult> {
+    if (!forwarded) return this.#placeAndStart(request, context, checkLoad)
+    await checkLoad()
     return this.#runForwarded(request, context)
   }
 
@@ -70,7 +81,11 @@ export class StartDispatcher {
     )
   }
 
-  async #placeAndStart(request: PlacedStartRequest, context: RequestContext): Promise<DispatchResult> {
+  async #placeAndStart(
+    request: PlacedStartRequest,
+    context: RequestContext,
+    checkLoad: CheckLoad,
+  ): Promise<DispatchResult> {
     const { placer, breakers, local, acceptsSessions } = this.#deps
     const lastRegion = await placer.findLastRegion(request.userId, context)
     const { ranked, hasFullRegion } = placer.place(request, lastRegion)
@@ -96,6 +111,7 @@ export class StartDispatcher {
       context.deadline.throwIfExpired('placing the session')
       // Try locally even if all regions are full, because resuming an existing session needs no capacity.
       if (acceptsSessions || hasFullRegion || fullRegions.length > 0) {
+        await checkLoad()
         const mayRepeat = request.mayRepeat || attempts > 0
         const start = { ...request, mayRepeat, existingOnly: !acceptsSessions }
         return { kind: 'session', result: await local.start(start, context) }
@@ -168,7 +184,7 @@ function impliesNoWrite(error: unknown): boolean {
     error instanceof NoRegionError ||
     error instanceof StoreUnavailableError ||
     error instanceof DeadlineExceededError ||
-    error instanceof OverloadedError
+    (error instanceof OperatingError && error.code === 'overloaded')
   )
 }
 

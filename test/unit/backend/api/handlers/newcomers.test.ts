@@ -1,13 +1,26 @@
 // Tests whom a server rejects while its running matches are waiting.
 import { expect, it, jest } from '@jest/globals'
+import type { ComposeDeps } from '#src/backend/wiring/deps.ts'
+import { PROBLEM_TYPE } from '#src/platform/http/headers.ts'
+import { createProblemDocument } from '#src/platform/http/problems.ts'
 import { ALICE, MALLORY, matchServer, OPERATOR, playerToken } from '#support/backend/match-fixture.ts'
 
 const LATE_MOVES = 16
 const WAIT_MS = 2_000
 
+/** Reaches a region that rejects every start, in a way that the main server relays. */
+const client: ComposeDeps['client'] = {
+  send: async () => ({
+    status: 409,
+    headers: { 'content-type': PROBLEM_TYPE },
+    body: JSON.stringify(createProblemDocument('active_session_exists', 'a-request')),
+  }),
+  close: async () => {},
+}
+
 /** Alice is in a match, and other matches' moves have been waiting for a second. */
 async function serverWithLateMoves({ isSaturated = true, count = LATE_MOVES, areStrangers = false } = {}) {
-  const server = matchServer('protected', {}, isSaturated ? { idleMs: () => 0 } : {})
+  const server = matchServer('protected', {}, { client, ...(isSaturated && { idleMs: () => 0 }) })
   const path = await server.startMatch('secrets')
   const { store, runtime, advance, send } = server
 
@@ -48,6 +61,22 @@ it.each([
 
   await catchUp()
   expect((await send(MALLORY, line, body)).ok).toBe(true)
+})
+
+it('[LOAD-2353] a start is still forwarded to a region, but a ticket is rejected', async () => {
+  const { appDeps, send, catchUp } = await serverWithLateMoves()
+  appDeps.regions?.register({
+    region: 'eu',
+    instance: 'default',
+    baseUrl: 'http://eu',
+    intervalMs: 30_000,
+    draining: false,
+    isAuthenticated: true,
+  })
+
+  await send(MALLORY, ...START).expect(409, /active_session_exists/)
+  await send(MALLORY, 'PUT /game/players/mallory/ticket', { queue: 'duel' }).expect(503)
+  await catchUp()
 })
 
 it('[LOAD-1742] a spectator is rejected too', async () => {

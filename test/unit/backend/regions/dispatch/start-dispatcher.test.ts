@@ -11,6 +11,7 @@ import type { ForwardResult, PlacedStartRequest } from '#src/backend/regions/por
 import { StartDispatcher } from '#src/backend/regions/dispatch/start-dispatcher.ts'
 import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
 import { SessionService } from '#src/backend/sessions/session-service.ts'
+import { RequestRejectedError } from '#src/platform/http/problems.ts'
 import { memorySessionStore } from '#support/memory-session-store.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { allRegionsAvailable, noSessionEvents } from '#support/no-events.ts'
@@ -39,12 +40,13 @@ const busy: ForwardResult = {
 
 interface Options {
   readonly acceptsSessions?: boolean
+  readonly isSaturated?: boolean
   readonly policy?: PlacementPolicyName
 }
 
 function createDispatcher(
   regions: Record<string, Responder>,
-  { acceptsSessions = true, policy = 'first' }: Options = {},
+  { acceptsSessions = true, isSaturated = false, policy = 'first' }: Options = {},
 ) {
   const { runtime, advance } = manualRuntime()
   const requests: { region: string; sessionId: string; earlierAttempts: number; remainingMs: number }[] = []
@@ -100,11 +102,28 @@ function createDispatcher(
       mayRepeat: false,
       forwardedBody: {},
     }) as const
-  const start = (context = requestContext(runtime)) => dispatcher.start(request(), false, context)
+  const checkLoad = async () => {
+    if (isSaturated) throw new RequestRejectedError('overloaded', 'Nothing was changed.')
+  }
+  const start = (context = requestContext(runtime)) => dispatcher.start(request(), false, context, checkLoad)
   const explain = () => placer.explain(request(), requestContext(runtime))
   const requestedRegions = () => requests.map(({ region }) => region)
   return { start, explain, requests, runtime, advance, store, requestedRegions }
 }
+
+describe('a saturated main server', () => {
+  it('[LOAD-2353] does not host a start that no region accepts', async () => {
+    const { start, requestedRegions } = createDispatcher({ eu: async () => busy }, { isSaturated: true })
+    await expect(start()).rejects.toMatchObject({ code: 'overloaded' })
+    expect(requestedRegions()).toEqual(['eu'])
+  })
+
+  it('[LOAD-2353] does not claim that nothing was changed after a region has lost its response', async () => {
+    const lost = { ...unreachable, mayHaveSucceeded: true }
+    const { start } = createDispatcher({ eu: async () => lost }, { isSaturated: true })
+    await expect(start()).rejects.toThrow(OutcomeUnknownError)
+  })
+})
 
 describe('the start dispatcher', () => {
   it('[FWD-8] relays the first valid response without calling another region', async () => {
