@@ -238,7 +238,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Retry with the same `Idempotency-Key`, ticket `number` or `update_id`.',
   ],
   overloaded: [
-    'The server or its store has too much work. Nothing was changed.',
+    'The server or its store has too much work. Nothing was changed. A browser that requested a page gets an HTML page that retries by itself.',
     'Retry, preferably on another server. If the error persists, [add capacity](../operate/sizing.md).',
   ],
   match_not_running: [

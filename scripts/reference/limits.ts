@@ -63,6 +63,10 @@ import { MAX_QUEUED_WRITES } from '../../src/client/match.ts'
 import { MAX_HEADERS } from '../../src/platform/http/headers.ts'
 import { DEFAULT_SERVER_LIMITS } from '../../src/platform/http/listen.ts'
 import { MAX_BODY_DEPTH } from '../../src/platform/http/middleware/body.ts'
+import {
+  MAX_DOWNLOAD_WAIT_MS,
+  MAX_DOWNLOADS_UNDER_LOAD,
+} from '../../src/platform/http/middleware/load-shedding.ts'
 import { MAX_QUERY_PARAMETERS } from '../../src/platform/http/middleware/request-checks.ts'
 import { isProblemCode, type ProblemCode, problemKind } from '../../src/platform/http/problems.ts'
 import { BYTES_PER_BODY_PIECE, FREE_BODY_PIECES } from '../../src/platform/http/request-limits.ts'
@@ -104,6 +108,11 @@ const SUBJECTS: readonly Subject[] = [
         problem('headers_too_large'),
       ],
       ['Time to send a request', time(DEFAULT_SERVER_LIMITS.requestTimeoutMs), problem('request_timeout')],
+      [
+        "Downloads of the game's files while other requests are waiting",
+        `${MAX_DOWNLOADS_UNDER_LOAD} at a time, not counting those that wait for a slow client`,
+        `The others wait for up to ${time(MAX_DOWNLOAD_WAIT_MS)}, and then get ${problem('overloaded')}.`,
+      ],
       ['Player token', `${count(MAX_TOKEN_LENGTH)} characters`, problem('unauthorized')],
       ['User ID', `${MAX_USER_ID_LENGTH} characters`, problem('invalid_request')],
       ['Regions in `latencies_ms`', count(MAX_MEASURED_REGIONS), problem('invalid_request')],

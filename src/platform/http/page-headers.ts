@@ -2,7 +2,7 @@
  * Returns headers with a Content Security Policy that allows only `sources`. The headers also block framing, form
  * submissions and referrers.
  */
-function securityHeaders(sources: string): Readonly<Record<string, string>> {
+export function securityHeaders(sources: string): Readonly<Record<string, string>> {
   return {
     'content-security-policy': `default-src 'none'; ${sources}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
     'referrer-policy': 'no-referrer',

@@ -3,7 +3,7 @@ import { errorMessage, isError, OverloadedError } from '../../../base/errors.ts'
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import { PROBLEM_TYPE } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
-import { type Problem, toProblem } from '../problems.ts'
+import { type Problem, type ProblemDocument, toProblem } from '../problems.ts'
 
 /**
  * Returns extra fields for the problem document, which override any existing fields. Returns undefined to leave the
@@ -18,7 +18,7 @@ const BODY_HEADERS = ['content-encoding', 'content-length', 'content-range', 'et
 export function errorHandler(
   runtime: Pick<Runtime, 'reportError'>,
   extend?: ExtendProblem,
-  send = (res: Response, document: object): unknown => res.json(document),
+  send = (res: Response, document: ProblemDocument): unknown => res.json(document),
 ): ErrorRequestHandler {
   return (error: unknown, req, res, _next) => {
     const respond = () => {

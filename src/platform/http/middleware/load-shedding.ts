@@ -31,6 +31,10 @@ const MAX_ACCEPT_TURNS = REQUESTS_PER_TURN - 1
  */
 const MAX_WAIT_RATIO = 1 / 2
 const MAX_LOW_PRIORITY_WAIT_RATIO = 1 / 4
+/** A download sends at most 64 KiB per event loop turn, so this limit bounds the work for files of any size. */
+export const MAX_DOWNLOADS_UNDER_LOAD = 16
+/** Browsers do not retry a rejected script, so a download may wait for half of a typical proxy's timeout. */
+export const MAX_DOWNLOAD_WAIT_MS = 30_000
 const WARNING_INTERVAL_MS = 1_000
 
 /** All rejections share this error, because capturing a stack trace would double the cost of a rejection. */
@@ -49,6 +53,12 @@ export interface LoadShedderDeps {
   readonly requestTimeoutMs: number
 }
 
+interface WaitingDownload {
+  readonly res: Response
+  readonly shedAtMs: number
+  readonly resume: () => void
+}
+
 /**
  * Protects the event loop from a flood of requests. Requests that cannot finish in time get 503 with `Retry-After`.
  *
@@ -62,6 +72,9 @@ export class LoadShedder {
   readonly #lowPriorityQueue: { readonly shedAtMs: number; readonly resume: () => void }[] = []
   /** `MAX_WEBSOCKETS` bounds this queue, because a socket leaves it when it closes. */
   readonly #socketQueue = new Map<object, () => void>()
+  readonly #downloadQueue: WaitingDownload[] = []
+  /** The downloads that have started, until their responses close. */
+  readonly #downloads = new Set<Response>()
   #isDraining = false
   #newConnections = 0
   #warnedAtMs = -Infinity
@@ -141,6 +154,22 @@ export class LoadShedder {
   }
 
   /**
+   * Admits a request for a page or one of its files. A player who reloads needs these to return to their match, so they
+   * cannot wait for an overloaded server to become idle. In the backlog, a flood of them would crowd out API requests
+   * and make every turn long. They therefore have their own queue, and only a few run while other requests are waiting.
+   */
+  readonly downloadMiddleware: RequestHandler = async (req, res, next) => {
+    // A game's file in /assets passes this middleware twice.
+    if (this.#downloads.has(res)) return next()
+    if (this.#downloadQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(res.locals)
+
+    const shedAtMs = this.#deps.runtime.monotonicNowMs() + MAX_DOWNLOAD_WAIT_MS
+    await this.#wait((resume) => this.#downloadQueue.push({ res, shedAtMs, resume }))
+    if (!this.#downloads.has(res)) this.#rejectRequest(res.locals, !hasDisconnected(req, res))
+    next()
+  }
+
+  /**
    * Waits two event loop turns. Node needs that long to notice that a request's sender has already disconnected.
    *
    * The wait prevents duplicate sessions. While this process is paused, the main server may abandon a start request and
@@ -175,7 +204,7 @@ export class LoadShedder {
 
   async #drainQueue(): Promise<void> {
     this.#isDraining = true
-    while (this.#waitingCount + this.#socketQueue.size + this.#lowPriorityQueue.length > 0) {
+    while (this.#hasWork) {
       await this.#nextTurn()
       // Accept new connections before starting the backlog. No deadline applies to a connection while it waits in the
       // kernel's queue.
@@ -183,6 +212,8 @@ export class LoadShedder {
         this.#startBatch(this.#highPriorityQueue)
         // Several listeners can add requests much faster than one.
         if (this.#newConnections > 1) this.#startBatch(this.#queue)
+        // A browser opens several connections for one page, whose files must not wait for all of them.
+        this.#startDownloads(true)
         this.#newConnections = 0
         await this.#nextTurn()
       }
@@ -190,6 +221,7 @@ export class LoadShedder {
       this.#startBatch(this.#queue)
       this.#admitSockets()
       this.#newConnections = 0
+      this.#startDownloads(this.#waitingCount > 0)
       this.#resumeLowPriority()
     }
     this.#isDraining = false
@@ -204,6 +236,29 @@ export class LoadShedder {
     const share = Math.min(MAX_SOCKETS_PER_TURN, this.#socketQueue.size * SOCKET_RATIO_PER_TURN)
     const batch = this.#socketQueue.keys().take(Math.max(REQUESTS_PER_TURN, share))
     for (const socket of batch) this.releaseSocket(socket)
+  }
+
+  #startDownloads(isUnderLoad: boolean): void {
+    if (this.#downloadQueue.length === 0) return
+
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    // A download that waits for a slow client costs no time, and must not keep the others from starting.
+    const sending = this.#downloads.values().filter((res) => !res.writableNeedDrain)
+    let room = isUnderLoad ? MAX_DOWNLOADS_UNDER_LOAD - sending.toArray().length : Infinity
+
+    for (const { res, shedAtMs, resume } of this.#downloadQueue.slice(0, REQUESTS_PER_TURN)) {
+      if (nowMs < shedAtMs && !res.closed) {
+        if (room-- <= 0) return
+        this.#downloads.add(res.once('close', () => this.#downloads.delete(res)))
+      }
+      this.#downloadQueue.shift()
+      resume()
+    }
+  }
+
+  get #hasWork(): boolean {
+    const others = this.#socketQueue.size + this.#downloadQueue.length + this.#lowPriorityQueue.length
+    return this.#waitingCount + others > 0
   }
 
   get #waitingCount(): number {

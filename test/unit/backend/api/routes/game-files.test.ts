@@ -1,11 +1,18 @@
+import { createHash } from 'node:crypto'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from '@jest/globals'
+import { setImmediate } from 'node:timers/promises'
+import { runInNewContext } from 'node:vm'
+import { afterAll, describe, expect, it, jest } from '@jest/globals'
 import request from 'supertest'
 import { createApp } from '#src/backend/app.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
+import type { RequestLocals } from '#src/platform/http/locals.ts'
+import { LoadShedder } from '#src/platform/http/middleware/load-shedding.ts'
 import { RequestRejectedError } from '#src/platform/http/problems.ts'
 import { newMain } from '#support/backend/composed-main.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
 import { findProblems, loaded } from '../../config/support.ts'
 import { get } from '#support/backend/api-fixture.ts'
 
@@ -158,10 +165,40 @@ describe('a URL with a malformed query', () => {
   })
 })
 
+describe.each(['moves', 'other requests'])('a server with a backlog of %s', (backlog) => {
+  it.each(['/', '/tv', '/assets/game.js'])('[LOAD-2350] serves %s', async (path) => {
+    const { runtime, advance } = manualRuntime()
+    // The backlog never ends, so each turn must let real I/O happen.
+    const sleep = () => setImmediate().then(() => advance(1))
+    const loadShedder = new LoadShedder({
+      runtime: { ...runtime, sleep },
+      log: silentLogger,
+      requestTimeoutMs: 5_000,
+    })
+    const app = createApp({ ...newMain({ gameDir }).appDeps, loadShedder })
+
+    const admit = backlog === 'moves' ? 'admitMove' : 'admit'
+    const load = new AbortController()
+    const senders = Array.from({ length: 100 }, async () => {
+      while (!load.signal.aborted) await loadShedder[admit]({} as RequestLocals, () => false)
+    })
+    const { status } = await get(app, path)
+    load.abort()
+    await Promise.all(senders)
+
+    expect(status).toBe(200)
+  })
+})
+
 describe('an overloaded server', () => {
+  const NAVIGATION = 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8'
   const { appDeps } = newMain({ gameDir })
-  const lowPriorityMiddleware = () => Promise.reject(new RequestRejectedError('overloaded', 'Try again.'))
-  Object.assign(appDeps.loadShedder, { lowPriorityMiddleware })
+  const reject = () => Promise.reject(new RequestRejectedError('overloaded', 'Try again.'))
+  Object.assign(appDeps.loadShedder, {
+    lowPriorityMiddleware: reject,
+    downloadMiddleware: reject,
+    middleware: reject,
+  })
   const app = createApp(appDeps).get('/shop', (_req, res) => void res.json({}))
 
   it.each(['/', '/tv', '/%69ndex.html', '/assets/game.js', '/docs/swagger-ui-bundle.js', '/openapi.json'])(
@@ -170,6 +207,44 @@ describe('an overloaded server', () => {
       expect((await get(app, path)).body).toMatchObject({ status: 503, code: 'overloaded' })
     },
   )
+
+  it.each(['/', '/tv?seat=2', '/docs'])(
+    '[HTTP-2352] gives a browser a page that retries %s',
+    async (path) => {
+      const { text, headers } = await request(app).get(path).accept(NAVIGATION).expect(503)
+
+      expect(headers).toMatchObject({
+        'content-type': 'text/html; charset=utf-8',
+        'content-security-policy': expect.stringContaining("default-src 'none'"),
+        'cache-control': 'no-store',
+        'retry-after': '1',
+      })
+
+      const [, script = ''] = /<script>(.*)<\/script>/.exec(text) ?? []
+      const hash = createHash('sha256').update(script).digest('base64')
+      expect(headers['content-security-policy']).toContain(`script-src 'sha256-${hash}'`)
+
+      const reload = jest.fn()
+      const delaysMs: number[] = []
+      const setTimeout = (callback: () => void, delayMs: number) => {
+        delaysMs.push(delayMs)
+        callback()
+      }
+      for (const value of [0, 1])
+        runInNewContext(script, { setTimeout, location: { reload }, Math: { random: () => value } })
+      expect(delaysMs).toEqual([2_000, 6_000])
+      expect(reload).toHaveBeenCalledTimes(2)
+    },
+  )
+
+  it.each([
+    ['/', '*/*', 'overloaded'],
+    ['/', 'application/json', 'overloaded'],
+    ['/game/players', NAVIGATION, 'overloaded'],
+    ['/missing.png', NAVIGATION, 'not_found'],
+  ])('[HTTP-2352] sends a problem document for %s with Accept: %s', async (path, accept, code) => {
+    expect((await request(app).get(path).accept(accept)).body).toMatchObject({ code })
+  })
 
   it.each(['/health', '/metrics', '/shop'])('still responds to %s', async (path) => {
     expect((await get(app, path)).status).toBe(200)

@@ -1,7 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
+import type { Response } from 'express'
 import { serveInMemory, type SimRequest } from '#support/simulation/world/sim-http.ts'
 import {
   LoadShedder,
+  MAX_DOWNLOAD_WAIT_MS,
+  MAX_DOWNLOADS_UNDER_LOAD,
   MAX_QUEUE_LENGTH,
   MAX_SOCKETS_PER_TURN,
 } from '#src/platform/http/middleware/load-shedding.ts'
@@ -19,9 +22,16 @@ function createServer(turnMs = 1) {
   const runtime = { ...deps.runtime, sleep: () => deps.runtime.sleep(turnMs) }
   const shedder = new LoadShedder({ ...deps, runtime })
   const started: { id: unknown; remainingMs: number }[] = []
+  const downloads: Response[] = []
   const { app } = testApp((routes) => {
     routes.get('/health', (_req, res) => void res.json({}))
     routes.get('/low', shedder.lowPriorityMiddleware, (_req, res) => void res.json(started.length))
+    routes.get(
+      '/file',
+      shedder.downloadMiddleware,
+      shedder.downloadMiddleware,
+      (_req, res) => void downloads.push(res),
+    )
     routes.get('/high', (_req, res) =>
       shedder.admitMove(res.locals, () => false).then(() => res.json(started.length)),
     )
@@ -38,7 +48,7 @@ function createServer(turnMs = 1) {
     server.handle({ method: 'GET', target, headers: {}, ...extra })
   let sent = 0
   const send = (count: number) => Array.from({ length: count }, () => get(`/${sent++}`))
-  return { ...deps, shedder, get, send, started }
+  return { ...deps, shedder, get, send, started, downloads }
 }
 
 it('[HTTP-1401] admits sockets in batches and in order, however long they wait', async () => {
@@ -185,5 +195,68 @@ describe('a low-priority request', () => {
 
     expect(await response).toMatchObject(OVERLOADED)
     expect(started).toHaveLength(64)
+  })
+})
+
+describe('a flood of downloads', () => {
+  /** The server also has a backlog of moves or timers, which lasts for 100 turns. */
+  function floodServer(turnMs = 1) {
+    const server = createServer(turnMs)
+    const progress = { moves: 0 }
+    for (let count = 0; count < 1_600; count++)
+      void server.shedder.admitTimer().then(() => (progress.moves += 1))
+    const responses = Array.from({ length: 100 }, () => server.get('/file'))
+    return { ...server, progress, responses }
+  }
+
+  it('[LOAD-2351] runs only a few at a time, and takes no place from moves or API requests', async () => {
+    const { advance, send, started, downloads, progress } = floodServer()
+    void send(160)
+    await advance(10)
+    expect([progress.moves, started.length, downloads.length]).toEqual([160, 160, MAX_DOWNLOADS_UNDER_LOAD])
+
+    downloads[0]?.end()
+    await advance(10)
+    expect(downloads).toHaveLength(MAX_DOWNLOADS_UNDER_LOAD + 1)
+  })
+
+  it('[LOAD-2351] is not limited once the backlog is gone', async () => {
+    const { advance, downloads } = floodServer()
+    await advance(110)
+    expect(downloads).toHaveLength(100)
+  })
+
+  it('[LOAD-2350] does not wait for clients that have stopped reading', async () => {
+    const { advance, downloads } = floodServer()
+    await advance(1)
+    for (const res of downloads) Object.defineProperty(res, 'writableNeedDrain', { value: true })
+    await advance(10)
+    expect(downloads).toHaveLength(2 * MAX_DOWNLOADS_UNDER_LOAD)
+  })
+
+  it('[LOAD-2351] is shed after 30 seconds', async () => {
+    const { advance, responses } = floodServer(1_000)
+    await advance(MAX_DOWNLOAD_WAIT_MS + 6_000)
+    expect(await responses.at(-1)).toMatchObject(OVERLOADED)
+  })
+})
+
+describe('a download', () => {
+  it('[LOAD-2350] starts in a turn that accepts a connection, however long that turn is', async () => {
+    const { shedder, advance, get, downloads } = createServer(TIMEOUT_MS)
+    void get('/file')
+    shedder.connectionAccepted()
+    await advance(TIMEOUT_MS)
+    expect(downloads).toHaveLength(1)
+  })
+
+  it('does not start if its client has disconnected', async () => {
+    const { advance, get, downloads } = createServer(100)
+    let disconnect: (() => void) | undefined
+    void get('/file', { onDisconnect: (callback) => (disconnect = callback) })
+    await advance(50)
+    disconnect?.()
+    await advance(500)
+    expect(downloads).toHaveLength(0)
   })
 })
