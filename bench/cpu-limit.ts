@@ -1,16 +1,14 @@
-import { cpuMicros } from './saturation/linux.ts'
+import { openCpuClock } from './cpu-clock.ts'
 
 /** A container's CPU quota has this period. */
 const QUOTA_PERIOD_MS = 100
 const QUOTA_CHECK_MS = 5
-/** Linux reports CPU time in steps of this size. With less credit, a single step would suspend an idle process. */
-const MIN_CREDIT_MS = 10
 
 /** Suspends a process whenever it has used more than its share of a core. Unlike a cgroup, this needs no privileges. */
 export function limitCpu(pid: number, share: number): Disposable {
-  const read = () => ({ atMs: performance.now(), usedMs: cpuMicros(pid) / 1_000 })
-  const maxCreditMs = Math.max(MIN_CREDIT_MS, share * QUOTA_PERIOD_MS)
-  let previous = read()
+  const clock = openCpuClock(pid)
+  const maxCreditMs = share * QUOTA_PERIOD_MS
+  let previous = { atMs: performance.now(), usedMs: clock.readMs() }
   let creditMs = 0
   let isSuspended = false
 
@@ -20,7 +18,8 @@ export function limitCpu(pid: number, share: number): Disposable {
   }
 
   const timer = setInterval(() => {
-    const current = read()
+    // A suspended process uses no CPU time, so reading all of its threads can wait.
+    const current = { atMs: performance.now(), usedMs: isSuspended ? previous.usedMs : clock.readMs() }
     creditMs += share * (current.atMs - previous.atMs) - (current.usedMs - previous.usedMs)
     creditMs = Math.min(creditMs, maxCreditMs)
     previous = current
@@ -30,6 +29,7 @@ export function limitCpu(pid: number, share: number): Disposable {
   return {
     [Symbol.dispose]() {
       clearInterval(timer)
+      clock[Symbol.dispose]()
       setSuspended(false)
     },
   }
