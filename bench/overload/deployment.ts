@@ -1,14 +1,17 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { MAX_STATE_BYTES } from '../../src/backend/matches/match-config.ts'
 import { ProcessCluster, waitForRegions } from '../../test/support/cluster.ts'
 import { startCassandraStore } from '../../test/support/load/cassandra-store.ts'
 import { freePorts } from '../../test/support/ports.ts'
 import type { ServerProcess } from '../../test/support/server-process.ts'
+import { QUEUE } from '../load/timed-play/arena.ts'
 import { loggedWarnings, projectSettings } from '../restart/deployment.ts'
 import { pin } from '../saturation/linux.ts'
 import { mean } from '../statistics.ts'
-import type { Job } from './job.ts'
+import { type Job, TURNS_KIB } from './job.ts'
 import type { Quota } from './limiter.ts'
 import type { SlowLoopMessage } from './slow-loop.ts'
 
@@ -16,11 +19,13 @@ const REGIONS = ['asia', 'eu', 'us']
 
 export type Deployment = Awaited<ReturnType<typeof startDeployment>>
 
-export async function startDeployment({ setup, players, cause, directory, cores, cassandraPid }: Job) {
+export async function startDeployment(job: Job) {
+  const { setup, players, stateKib, cause, directory, cores, cassandraPid } = job
   await using stack = new AsyncDisposableStack()
   const isCluster = setup !== 'embedded'
   const settings = {
     ...projectSettings(players),
+    ...(stateKib && { MATCH_QUEUES: { timed: writeLargeQueue(directory, stateKib) } }),
     ...(isCluster && stack.use(await startCassandraStore()).env),
   }
   const nodeFlags = cause.kind === 'slow-loop' ? ['--import', import.meta.resolve('./slow-loop.ts')] : []
@@ -41,18 +46,15 @@ export async function startDeployment({ setup, players, cause, directory, cores,
     for (const { child } of servers) child.send(message)
   }
 
-  /** Takes the share of a core that each limited process needs. Disposing of the result ends the overload. */
-  async function overload(neededShares: readonly number[]): Promise<AsyncDisposable> {
+  /** Takes the share of a core that each limited process gets. Disposing of the result ends the overload. */
+  async function overload(shares: readonly number[]): Promise<AsyncDisposable> {
     if (cause.kind === 'slow-loop') {
       setLoopSpeed({ blockMs: cause.blockMs })
       return { [Symbol.asyncDispose]: async () => setLoopSpeed({ blockMs: 0 }) }
     }
-    const quotas = limitedPids.map((pid, index) => ({
-      pid,
-      share: Number(neededShares[index]) / cause.overload,
-    }))
+    const quotas = limitedPids.map((pid, index) => ({ pid, share: Number(shares[index]) }))
     // The main server has no players. It gets as much as the others, so that it is no unlimited place to flee to.
-    if (setup === 'cluster') quotas.push({ pid: pidOf(main), share: mean(quotas.map(({ share }) => share)) })
+    if (setup === 'cluster') quotas.push({ pid: pidOf(main), share: mean(shares) })
     return startLimiter(quotas, cores?.server)
   }
 
@@ -64,6 +66,17 @@ export async function startDeployment({ setup, players, cause, directory, cores,
     overload,
     warnings: () => loggedWarnings(servers),
   })
+}
+
+/** Rules cannot read settings, so the size is written into a module. */
+function writeLargeQueue(directory: string, stateKib: number) {
+  const rules = join(directory, `rules-${stateKib}.js`)
+  const source = JSON.stringify(join(import.meta.dirname, 'large-rules.ts'))
+  writeFileSync(
+    rules,
+    `import { createRules } from ${source}\nexport const { reduce, view } = createRules(${stateKib})\n`,
+  )
+  return { ...QUEUE, rules, max_state_kib: Math.max(MAX_STATE_BYTES / 1024, stateKib + TURNS_KIB) }
 }
 
 function pidOf({ child }: ServerProcess): number {

@@ -19,7 +19,12 @@ interface Period {
 
 /** Starts timed matches with the real client. In a cluster, two thirds of the matches span two servers. */
 export async function joinMatches(job: Job, { url, regions }: Deployment) {
-  const pairs = await connectPairs({ count: Math.ceil(job.players / 2), url, regions })
+  const pairs = await connectPairs({
+    count: Math.ceil(job.players / 2),
+    url,
+    regions,
+    hasGuests: job.hasGuests,
+  })
   const matches = await startDuels(pairs, job.turnMs)
   const players = pairs.flat()
 
