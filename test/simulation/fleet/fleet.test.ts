@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { runFleet } from '#support/simulation/fleet/fleet.ts'
-import { randomPlan } from '#support/simulation/fleet/fleet-plan.ts'
+import { type FleetPlan, randomPlan } from '#support/simulation/fleet/fleet-plan.ts'
 import { ALL_CRASH_POINTS } from '#support/simulation/fleet/fleet-seeds.ts'
 
 const SECONDS = 20
@@ -27,4 +27,14 @@ describe('the fleet simulation', () => {
       expect(new Set(early.map(({ point }) => point))).toEqual(new Set(ALL_CRASH_POINTS))
     },
   )
+
+  it('[SIM-2370] gives guests to a quarter of the seeds, whatever else their remainder selects', () => {
+    const plans = Array.from({ length: 480 }, (_item, seed) => randomPlan(seed, SECONDS * 1000))
+    const guestShare = (some: FleetPlan[]) => some.filter(({ hasGuests }) => hasGuests).length / some.length
+
+    for (const remainder of [0, 1, 2, 3])
+      expect(guestShare(plans.filter((_plan, seed) => seed % 4 === remainder))).toBe(1 / 4)
+    expect(guestShare(plans.filter(({ matches }) => matches?.openSeats === 'rules'))).toBeGreaterThan(0)
+    expect(guestShare(plans.filter(({ matches }) => matches?.allowsRejoin))).toBeGreaterThan(0)
+  })
 })

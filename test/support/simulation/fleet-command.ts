@@ -9,10 +9,17 @@ import {
   summarizeFleet,
 } from './fleet/fleet-seeds.ts'
 import { SITUATIONS } from './fleet/matches/match-history.ts'
+import { classroomPlan } from './fleet/turns/deadline-fleet.ts'
 import { short } from '#src/lab/simulator/report/format.ts'
 import type { Counts } from '#src/lab/simulator/world/trace.ts'
 import type { CheckOptions } from '#src/cli/sim/check-options.ts'
 import { runCheckedSeeds } from '#src/cli/sim/checked-seeds.ts'
+
+/**
+ * The other runs have too few players to fill a transfer window, so a campaign gives one in 32 seeds to a classroom.
+ * These seeds would not test matchmaking or a particular crash point.
+ */
+const CLASSROOM_SEEDS = { interval: 32, first: 17 }
 
 export interface FleetOptions extends CheckOptions {
   /** The duration of fault injection for each seed, in virtual time. */
@@ -28,12 +35,17 @@ export function checkFleet(options: FleetOptions): Promise<number> {
     summarize: summarizeFleet,
     missedFaults: missedFleetFaults,
     summaryLines: (summary, elapsedSeconds) => summaryLines(summary, options, elapsedSeconds),
-    runWithTrace: (show) => runFleet({ seed: options.from, seconds: options.seconds, show }),
+    runWithTrace: (show) =>
+      runFleet({ seed: options.from, seconds: options.seconds, plan: planOf(options.from), show }),
   })
 }
 
 export function checkSeed(seed: number, { seconds, once }: FleetOptions): Promise<CheckedSeed<FleetReport>> {
-  return checkFleetSeed(seed, { seconds, twice: !once })
+  return checkFleetSeed(seed, { seconds, twice: !once, plan: planOf(seed) })
+}
+
+function planOf(seed: number) {
+  return seed % CLASSROOM_SEEDS.interval === CLASSROOM_SEEDS.first ? classroomPlan() : undefined
 }
 
 function summaryLines(summary: FleetSummary, options: FleetOptions, elapsedSeconds: number): string[] {

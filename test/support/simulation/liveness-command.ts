@@ -5,6 +5,7 @@ import type { CheckedSeed } from '#src/lab/simulator/campaign.ts'
 import { formatCounts } from './fleet-command.ts'
 import { checkFleetSeed, type FleetSummary, summarizeFleet } from './fleet/fleet-seeds.ts'
 import { type FleetReport, runFleet } from './fleet/fleet.ts'
+import { BUDGET_CHARGED } from './fleet/guests.ts'
 import { DUTIES } from './fleet/liveness/liveness-history.ts'
 import { randomLivenessPlan, randomServers } from './fleet/liveness/liveness-plan.ts'
 import { describeServers, FAULT_NAMES, type FaultName } from './fleet/liveness/planned-server.ts'
@@ -70,7 +71,7 @@ function selectFaults(part = ''): FaultName[] {
 function missedKinds({ seeds, faults, matchmaking }: FleetSummary): string[] {
   if (seeds < SEEDS_THAT_COVER) return []
   return [
-    ...FAULT_NAMES.filter((name) => !faults[name]),
+    ...[...FAULT_NAMES, BUDGET_CHARGED].filter((name) => !faults[name]),
     ...Object.keys(DUTIES).filter((duty) => !matchmaking[duty]),
   ]
 }

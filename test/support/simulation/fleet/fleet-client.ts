@@ -1,3 +1,4 @@
+import { STORED } from '#src/backend/auth/rate-limiter.ts'
 import { errorMessage } from '#src/base/errors.ts'
 import { between, type RandomStream } from '#src/base/rng.ts'
 import type { Runtime } from '#src/base/runtime-port.ts'
@@ -38,6 +39,8 @@ const KEY_REUSE_SHARE = 0.4
  * scores.
  */
 const PLAYS_SHARE = 0.7
+/** Leaves room for the requests that the network repeats. */
+const MAX_GUEST_STARTS = (STORED.sessions.perGuest.burstUnits * 2) / 3
 
 /**
  * A simulated game client. It starts, renews, ends and reads sessions, and retries requests whose outcome is unknown.
@@ -64,7 +67,7 @@ export class FleetClient {
     name: string,
     userId: string,
     servers: readonly FleetServer[],
-    hasFeed = false,
+    role: 'player' | 'player with a feed' | 'operator' = 'player',
   ) {
     this.name = name
     this.userId = userId
@@ -72,10 +75,12 @@ export class FleetClient {
     this.#servers = servers
     const { scheduler, seed } = world
     const simProcess = new SimProcess(name, scheduler)
+    if (role === 'operator') world.network.defaultHeaders.set(simProcess, world.operatorHeaders)
+    else world.signIn(simProcess, userId)
     this.#runtime = simRuntime({ scheduler, seed, simProcess, clock: new SimClock(scheduler) })
     this.#network = world.network.client(simProcess)
     this.#random = this.#runtime.random('player')
-    this.live = hasFeed ? new LiveClient(world, simProcess, userId, servers) : undefined
+    this.live = role === 'player with a feed' ? new LiveClient(world, simProcess, userId, servers) : undefined
   }
 
   get isDone(): boolean {
@@ -123,7 +128,11 @@ export class FleetClient {
     try {
       const response = await this.#network.send({
         ...rest,
-        headers: { ...headers, [REQUEST_ID_HEADER]: toRequestId(operation.number) },
+        headers: {
+          ...headers,
+          ...(this.#needsOperator(input, server) && world.operatorHeaders),
+          [REQUEST_ID_HEADER]: toRequestId(operation.number),
+        },
         url: `${server.origin}${path}`,
         signal: deadline.signal,
         maxResponseBytes: MAX_RESPONSE_BYTES,
@@ -141,6 +150,19 @@ export class FleetClient {
       this.#readBack(operation)
     }
     return operation
+  }
+
+  /**
+   * These clients list and start sessions far more often than a guest may. They send such requests with the operator's
+   * token, so that the checker can treat every 429 as a bug.
+   */
+  #needsOperator({ kind }: Input, server: FleetServer): boolean {
+    if (kind !== 'start') return kind === 'user list' || kind === 'active list'
+
+    const starts = this.#world.history.operations.filter(
+      (one) => one.input.kind === 'start' && one.userId === this.userId && one.server === server.name,
+    )
+    return starts.length > MAX_GUEST_STARTS
   }
 
   async #play(): Promise<void> {

@@ -30,7 +30,7 @@ export class FleetEraser {
     this.#world = world
     this.#servers = servers
     this.#userIds = userIds
-    this.#client = new FleetClient(world, 'eraser', 'eraser', servers)
+    this.#client = new FleetClient(world, 'eraser', 'eraser', servers, 'operator')
     this.#random = world.random('eraser')
   }
 

@@ -27,7 +27,7 @@ export class FleetOperator {
   constructor(world: FleetWorld, servers: readonly FleetServer[]) {
     this.#world = world
     this.#servers = servers
-    this.#client = new FleetClient(world, 'operator', 'operator', servers)
+    this.#client = new FleetClient(world, 'operator', 'operator', servers, 'operator')
     this.#random = world.random('operator')
   }
 

@@ -75,6 +75,8 @@ export interface FleetPlan {
   readonly clientCount: number
   readonly clientsPerUser: number
   readonly consistency: Consistency
+  /** True if the servers require tokens, and the players are guests at one address. */
+  readonly hasGuests: boolean
   /** The maximum clock skew of each machine. */
   readonly skewMs: number
   readonly links: LinkQuality
@@ -169,6 +171,7 @@ const RARE_STATEMENTS: readonly StatementName[] = [
 ]
 
 const MATCH_SEED_INTERVAL = 4
+const GUEST_SEED_INTERVAL = 4
 const TARGETS_PER_MATCH_SEED = 3
 /** Half of the seeds that test backfill also allow rejoins. */
 const REJOIN_SEED_INTERVAL = 24
@@ -189,6 +192,16 @@ const MAX_DURATIONS_MS = [6_000, 7_200_000, 7_200_000]
 
 export function isMatchSeed(seed: number): boolean {
   return (seed + 1) % MATCH_SEED_INTERVAL === 0
+}
+
+/**
+ * Other choices take turns by a seed's remainder, so guests with a fixed remainder would never meet some of them. Of
+ * each 16 seeds, guests get one with each remainder modulo 4. Which ones they get varies at random.
+ */
+export function isGuestSeed(seed: number): boolean {
+  const row = Math.floor(seed / GUEST_SEED_INTERVAL)
+  const random = seededStream(Math.floor(row / GUEST_SEED_INTERVAL), 'guests')
+  return (seed + row + integerBelow(random, GUEST_SEED_INTERVAL)) % GUEST_SEED_INTERVAL === 0
 }
 
 /** Generates the configuration and faults for a seed. */
@@ -270,6 +283,7 @@ function randomSessionPlan(seed: number, faultWindowMs: number): FleetPlan {
     regionCount: 2 + integerBelow(random, 2),
     clientCount: clientsPerUser * (3 + integerBelow(random, 4)),
     clientsPerUser,
+    hasGuests: isGuestSeed(seed),
     skewMs: pick(random, SKEWS_MS),
     links: randomLinks(random, isOn),
     requests: shares(random, REQUEST_FAULTS, isOn, 0.06) satisfies RequestFaults,

@@ -12,6 +12,7 @@ import {
 import { type FleetPlan, isMatchSeed, WORLD_FAULTS } from './fleet-plan.ts'
 import type { Sabotage } from './fleet-server.ts'
 import { type FleetReport, runFleet } from './fleet.ts'
+import { BUDGET_CHARGED, WINDOW_FULL } from './guests.ts'
 import { ALLOCATOR_FAULTS } from './matches/sim-studio.ts'
 import { RECEIVER_FAULTS } from './matches/sim-receiver.ts'
 import { SITUATIONS } from './matches/match-history.ts'
@@ -43,6 +44,8 @@ export const FAULT_KINDS: readonly string[] = [
   'message lost or blocked',
   'statement during an outage',
   'statement without a quorum',
+  BUDGET_CHARGED,
+  WINDOW_FULL,
 ]
 
 export const ALL_CRASH_POINTS = [...CRASH_POINTS, ...MATCH_CRASH_POINTS, ...LOBBY_CRASH_POINTS]

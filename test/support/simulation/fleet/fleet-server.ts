@@ -1,4 +1,3 @@
-import { ClusterCredentials } from '#src/backend/auth/cluster-credentials.ts'
 import { type AppDeps, createApp } from '#src/backend/app.ts'
 import { setInitialTime } from '#src/backend/regions/health/clock-check.ts'
 import { between, type RandomStream } from '#src/base/rng.ts'
@@ -32,7 +31,8 @@ import type { DataCenter } from './database/sites.ts'
 import { Coordinator } from './database/coordinator.ts'
 import { SimTables } from './database/sim-tables.ts'
 import { StoreLink } from './database/store-link.ts'
-import type { FleetWorld } from './fleet-world.ts'
+import { CLUSTER_CREDENTIALS, type FleetWorld } from './fleet-world.ts'
+import { guestTokens } from './guests.ts'
 
 interface ServerLocation {
   readonly name: string
@@ -200,7 +200,7 @@ export class FleetServer {
     const response = await this.#running?.http.handle({
       method: 'GET',
       target: '/api/regions',
-      headers: { host: this.name },
+      headers: { host: this.name, ...this.#world.operatorHeaders },
     })
     const { regions }: RegionListBody = JSON.parse(String(response?.body))
     return regions.flatMap(({ region, status }) => (status === 'available' ? region : []))
@@ -307,11 +307,13 @@ export class FleetServer {
       reportDiscard,
       acceptWebSocket: acceptSimSocket,
       credentials: CLUSTER_CREDENTIALS,
+      ...(plan.hasGuests && { playerTokens: guestTokens(runtime) }),
       isStopping: () => this.#running?.isStopping ?? false,
     }
     const composed = composeServer(deps)
     const appDeps = this.#sabotage.app?.(composed.appDeps, server) ?? composed.appDeps
-    const http = serveInMemory(createApp(appDeps))
+    const app = serveInMemory(createApp(appDeps))
+    const http = plan.hasGuests ? this.#world.guestLimits.watch(this, appDeps, app) : app
     return {
       simProcess,
       runtime,
@@ -350,9 +352,6 @@ function busy(runtime: Runtime, server: FleetServer): Runtime {
   const turnMs = () => between(random, 0, server.longestTurnMs)
   return { ...runtime, sleep: (ms, signal) => runtime.sleep(ms === 0 ? turnMs() : ms, signal) }
 }
-
-const CLUSTER_SECRET = new Uint8Array(32)
-const CLUSTER_CREDENTIALS = new ClusterCredentials({ current: CLUSTER_SECRET, accepted: [CLUSTER_SECRET] })
 
 const COMMON_CONFIG = {
   instance: 'default',

@@ -1,3 +1,4 @@
+import { ClusterCredentials } from '#src/backend/auth/cluster-credentials.ts'
 import type { Logger } from '#src/base/logger-port.ts'
 import { type RandomStream, seededStream } from '#src/base/rng.ts'
 import { REQUEST_ID_HEADER, SESSION_ID_HEADER } from '#src/platform/http/headers.ts'
@@ -6,6 +7,7 @@ import { Links } from '#src/lab/simulator/world/links.ts'
 import { EPOCH_MS, Scheduler } from '#src/lab/simulator/world/scheduler.ts'
 import type { SimClock } from '../world/sim-clock.ts'
 import { SimNetwork } from '../world/sim-network.ts'
+import type { SimProcess } from '../world/sim-process.ts'
 import { type Counts, Tally, Trace, type Violation } from '#src/lab/simulator/world/trace.ts'
 import { CrashPlan, DatabaseHealth } from './database/faults.ts'
 import type { RegistryTable } from './database/sim-registry.ts'
@@ -16,11 +18,19 @@ import { StatementQueue } from './database/statement-queue.ts'
 import { FalseAlarms } from './false-alarms.ts'
 import { FaultLog } from './fault-log.ts'
 import type { FleetPlan } from './fleet-plan.ts'
+import { guestAuthorization, GuestLimits } from './guests.ts'
 import { LiveHistory } from './history/feeds.ts'
 import { History, type Input } from './history/history.ts'
 import { MeshLinks } from './mesh-links.ts'
 
 const STEP_MS = 1_000
+
+const CLUSTER_SECRET = new Uint8Array(32)
+export const CLUSTER_CREDENTIALS = new ClusterCredentials({
+  current: CLUSTER_SECRET,
+  accepted: [CLUSTER_SECRET],
+})
+const OPERATOR_HEADERS = { authorization: `Bearer ${CLUSTER_CREDENTIALS.issue('operator', 'simulated', {})}` }
 
 /** Encodes the operation number in the request ID. The main server preserves that ID when it forwards the request. */
 export function toRequestId(operation: number): string {
@@ -97,6 +107,7 @@ export class FleetWorld {
   readonly writeListeners = new Set<(server: string, kind: Input['kind']) => void>()
   readonly faultLog = new FaultLog(() => this.trueMs)
   readonly falseAlarms = new FalseAlarms(this)
+  readonly guestLimits = new GuestLimits(this)
   readonly crashes = new CrashPlan(this.crashPointsHit)
   /** The errors from all server logs. */
   readonly errors: string[] = []
@@ -128,6 +139,17 @@ export class FleetWorld {
 
   random(name: string): RandomStream {
     return seededStream(this.seed, name)
+  }
+
+  /** The headers of a request that a player may not send. */
+  get operatorHeaders(): Readonly<Record<string, string>> {
+    return this.plan.hasGuests ? OPERATOR_HEADERS : {}
+  }
+
+  /** In a run with guests, the process sends this guest's token from now on. */
+  signIn(simProcess: SimProcess, userId = simProcess.name): void {
+    if (this.plan.hasGuests)
+      this.network.defaultHeaders.set(simProcess, { authorization: guestAuthorization(userId) })
   }
 
   /** The wall-clock time without any skew. */

@@ -87,6 +87,7 @@ export async function runFleet(options: FleetOptions): Promise<FleetReport> {
         ...world.errors.map((detail) => ({ rule: 'a server logged an internal error', detail })),
         ...world.matches.violations(),
         ...world.falseAlarms.violations,
+        ...world.guestLimits.violations,
         ...result.violations,
       ],
     }
@@ -127,7 +128,8 @@ class SessionFleet {
     this.#clients = Array.from({ length: plan.clientCount }, (_, index) => {
       const user = Math.floor(index / plan.clientsPerUser)
       const hasFeed = user < USERS_WITH_FEEDS && index % plan.clientsPerUser === 0
-      return new FleetClient(world, `client-${index}`, `user-${user}`, this.#servers, hasFeed)
+      const role = hasFeed ? 'player with a feed' : 'player'
+      return new FleetClient(world, `client-${index}`, `user-${user}`, this.#servers, role)
     })
     this.#operator = new FleetOperator(world, this.#servers)
     this.#eraser = new FleetEraser(world, this.#servers, [

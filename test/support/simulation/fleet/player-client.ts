@@ -26,6 +26,7 @@ export class PlayerClient<View> {
   constructor(world: FleetWorld, userId: string, origins: readonly string[]) {
     const { scheduler, seed } = world
     const simProcess = new SimProcess(userId, scheduler)
+    world.signIn(simProcess)
     this.#world = world
     this.#origins = origins
     this.#simProcess = simProcess

@@ -20,6 +20,7 @@ type RecoveryRule =
   | 'a client request never completed'
   | 'a request failed long after the faults ended'
   | 'a server never finished handling a request'
+  | "a member's only move was rejected for load"
   | 'a server was unhealthy without a fault of its own'
   | 'a main server has not discovered a region'
   | 'a drained or failed region still has active sessions'
@@ -114,6 +115,9 @@ type ClockRule =
   | 'an outage cost a turn'
   | 'a failover cost a turn'
   | 'a timer overtook a move that its server had read in time'
+  | 'a timely move was rejected for load, and lost its turn'
+  | 'a match was paused for longer than its move waited'
+  | "a move's wait shortened the next turn"
   | 'a failover made a member away'
   | 'away and back do not alternate'
   | 'away does not match the sockets'

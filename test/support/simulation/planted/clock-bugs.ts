@@ -1,5 +1,6 @@
+import { OverloadedError } from '#src/base/errors.ts'
 import { isRunningWithRules, type Match } from '#src/backend/matches/match.ts'
-import { deadlinePlan } from '../fleet/turns/deadline-fleet.ts'
+import { classroomPlan, deadlinePlan } from '../fleet/turns/deadline-fleet.ts'
 import { turnsPlan } from '../fleet/turns/turn-fleet.ts'
 import { matchBug, onWrite } from './match-bugs.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
@@ -47,6 +48,37 @@ const BUGS: readonly PlantedBug[] = [
         return deps
       },
     }),
+  },
+  {
+    name: 'a move that has waited for long is rejected',
+    rule: "a member's only move was rejected for load",
+    runsInCi: true,
+    plan: classroomPlan(),
+    plant: () => ({
+      app(deps) {
+        const move = deps.matches.move.bind(deps.matches)
+        const rejectLater = async () => {
+          await deps.runtime.sleep(1_500)
+          throw new OverloadedError('the move has waited for too long')
+        }
+        deps.matches.move = (...args) => Promise.race([move(...args), rejectLater()])
+        return deps
+      },
+    }),
+  },
+  {
+    name: 'every write stops the clock for a second',
+    rule: 'a match was paused for longer than its move waited',
+    plan: deadlinePlan('slow store'),
+    plant: () =>
+      onWrite<Match>('matches', ({ value, send }) => {
+        if (!isRunningWithRules(value)) return undefined
+        const { settledAtMs, pausedMs } = value.clock
+        return send({
+          ...value,
+          clock: { ...value.clock, settledAtMs: settledAtMs + 1_000, pausedMs: pausedMs + 1_000 },
+        })
+      }),
   },
 ]
 

@@ -4,6 +4,9 @@ import type { Socket } from 'node:net'
 import type { AcceptWebSocket } from '#src/backend/api/ports.ts'
 import type { AcceptSocket } from '#src/platform/http/sockets.ts'
 
+/** All clients share one address, so the limits for an address apply to all guests together. */
+const CLIENT_ADDRESS = '203.0.113.7'
+
 /** The interface that the virtual network uses to call an HTTP server. */
 export interface SimHttpServer {
   handle(request: SimRequest): Promise<SimResponse>
@@ -80,7 +83,11 @@ function createRequest({
   body = '',
   isUpgrade = false,
 }: SimRequest): IncomingMessage {
-  const socket = Object.assign(new EventEmitter(), { readable: true, writable: true })
+  const socket = Object.assign(new EventEmitter(), {
+    readable: true,
+    writable: true,
+    remoteAddress: CLIENT_ADDRESS,
+  })
   const req = new IncomingMessage(socket as Socket)
   const bytes = Buffer.from(body)
   let isResumed = false

@@ -54,6 +54,8 @@ export class SimNetwork {
   readonly servers = new Map<string, Server>()
   /** The requests that live servers are currently handling. */
   readonly inProgress = new Set<OutgoingRequest>()
+  /** The headers that a process adds to its requests and handshakes. */
+  readonly defaultHeaders = new WeakMap<SimProcess, Readonly<Record<string, string>>>()
   faults: RequestFaults = {}
 
   constructor(deps: NetworkDeps) {
@@ -170,7 +172,7 @@ class Exchange {
   }
 
   #arrive({ simProcess, listener }: Server, fault: DrawnFault | undefined): void {
-    const { inProgress } = this.#network
+    const { inProgress, defaultHeaders } = this.#network
     // When a process dies, the operating system closes its connections.
     const removeDeathListener = simProcess.onDeath(() => {
       inProgress.delete(this.#request)
@@ -180,7 +182,7 @@ class Exchange {
     const pendingResponse = listener.handle({
       method: this.#request.method,
       target: `${this.#url.pathname}${this.#url.search}`,
-      headers: { host: this.#url.host, ...this.#request.headers },
+      headers: { host: this.#url.host, ...defaultHeaders.get(this.#from), ...this.#request.headers },
       body: this.#request.body,
       onDisconnect: (onDisconnect) => {
         this.#onDisconnect = () => simProcess.deliver(onDisconnect)

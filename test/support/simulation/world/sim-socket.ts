@@ -109,7 +109,7 @@ export class SimSocket {
     const { status, accept } = await listener.handle({
       method: 'GET',
       target: `${pathname}${search}`,
-      headers: { host },
+      headers: { host, ...this.#network.defaultHeaders.get(this.#client) },
       isUpgrade: true,
     })
     if (!simProcess.isAlive) return

@@ -42,6 +42,7 @@ export class FailoverClient<View> {
   constructor(world: FleetWorld, name: string, origins: readonly string[]) {
     const { scheduler, seed } = world
     const simProcess = new SimProcess(name, scheduler)
+    world.signIn(simProcess)
     this.#world = world
     this.#origins = origins
     this.#simProcess = simProcess

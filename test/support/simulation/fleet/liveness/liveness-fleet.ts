@@ -1,9 +1,9 @@
 import { between, integerBelow, type RandomStream } from '#src/base/rng.ts'
-import { directRules } from '#support/direct-rules.ts'
 import { testQueues } from '#support/memory-matches.ts'
 import { pick } from '../fleet-plan.ts'
 import { FleetServer, NO_STUDIO, type Sabotage, serverOrigin, type Studio } from '../fleet-server.ts'
 import { type FleetResult, type FleetWorld, matchResult } from '../fleet-world.ts'
+import { sizedRules } from '../guests.ts'
 import { ClusterTime } from './cluster-time.ts'
 import { FailoverClient } from './failover-client.ts'
 import { startWithFault } from './lasting-faults.ts'
@@ -105,7 +105,7 @@ export class LivenessFleet {
   }
 
   #studio(): Studio {
-    const queue = { rules: directRules(LIVENESS_RULES), webhook: 'http://studio' }
+    const queue = { ...sizedRules(this.#world, LIVENESS_RULES), webhook: 'http://studio' }
     return {
       ...NO_STUDIO,
       queues: testQueues({ ...queue, name: 'live' }, { ...queue, name: 'async', isAsync: true }),

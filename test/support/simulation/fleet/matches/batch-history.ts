@@ -1,6 +1,7 @@
 import { isRunningWithRules, type Match, type RulesMatch } from '#src/backend/matches/match.ts'
 import { drawRandom } from '#src/backend/matches/rules/calls.ts'
 import { randomSeed } from '#src/backend/matches/rules/reduce.ts'
+import { withoutPadding } from '../guests.ts'
 import type { MatchHistory } from './match-history.ts'
 import { type GameState, SIM_RULES } from './sim-rules.ts'
 
@@ -8,23 +9,22 @@ import { type GameState, SIM_RULES } from './sim-rules.ts'
 export function checkBatch(history: MatchHistory, previous: Match, match: Match): void {
   if (!isRunningWithRules(previous)) return
 
-  const events = (JSON.parse(match.stateJson) as GameState).events.slice(previous.stateVersion)
+  const stateJson = withoutPadding(match.stateJson)
+  const events = (JSON.parse(stateJson) as GameState).events.slice(previous.stateVersion)
   if (events.filter(({ event }) => event.type === 'move').length > 1) history.count('batch of moves')
 
   const expected = replay(previous, events)
   const isSame =
-    expected?.stateJson === match.stateJson &&
+    expected?.stateJson === stateJson &&
     (!isRunningWithRules(match) || (!expected.hasEnded && expected.timerAtMs === match.timerAtMs))
   if (!isSame)
-    history.fail(
-      'a batch differs from its moves applied one at a time',
-      `${match.matchId}: ${match.stateJson}`,
-    )
+    history.fail('a batch differs from its moves applied one at a time', `${match.matchId}: ${stateJson}`)
 }
 
 /** Returns undefined if one of the events would not have been accepted. */
 function replay(previous: RulesMatch, events: GameState['events']) {
-  let { stateJson, timerAtMs } = previous
+  let stateJson = withoutPadding(previous.stateJson)
+  let { timerAtMs } = previous
   let hasEnded = false
 
   for (const [index, { event, nowMs }] of events.entries()) {

@@ -71,6 +71,7 @@ export class MatchClient {
     this.#run = run
     this.#host = host
     this.simProcess = new SimProcess(name, scheduler)
+    if (!host) run.world.signIn(this.simProcess)
     this.#runtime = simRuntime({
       scheduler,
       seed,
@@ -184,6 +185,7 @@ export class MatchClient {
     const origin = (this.random.next() < 0.6 ? this.preferredOrigin : undefined) ?? this.anyOrigin()
     const headers = {
       ...(body && { 'content-type': 'application/json' }),
+      ...(path.startsWith('/api/') && this.#run.world.operatorHeaders),
       ...(this.#host && { authorization: `Bearer ${this.#host.token}` }),
     }
     return this.#run.world.network.client(this.simProcess).send({
@@ -215,12 +217,26 @@ export class MatchClient {
     // Once a match row has expired, the match no longer exists and its server tokens are invalid.
     const isExpired =
       history.canRowsExpire && ['match_not_found', 'lobby_not_found', 'unauthorized'].includes(code)
-    if (!['ok', 'unknown', ...expected].includes(code) && !isExpired)
+    if (
+      !['ok', 'unknown', ...expected].includes(code) &&
+      !isExpired &&
+      !this.#isForbiddenAfterLeaving(path, code)
+    )
       history.fail('a request was rejected for no reason', `${name} ${method} ${path}: ${code}`)
     if (code === 'cooldown') history.sawCooldown(name)
     if (ticket) history.sawTicket(name, ticket, sentMs)
     if (match) history.sawMatch(match)
     return response
+  }
+
+  /** A guest's token says who sent a request, so a late one is rejected if its sender has left the match. */
+  #isForbiddenAfterLeaving(path: string, code: string): boolean {
+    const { world, history } = this.#run
+    if (!world.plan.hasGuests || code !== 'forbidden') return false
+
+    const [, matchId = ''] = /^\/game\/matches\/([^/]+)/.exec(path) ?? []
+    const { members = [] } = history.matches.get(matchId) ?? {}
+    return members.some(({ userId, departure }) => userId === this.simProcess.name && departure)
   }
 }
 

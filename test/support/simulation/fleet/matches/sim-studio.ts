@@ -5,12 +5,12 @@ import type { Queue, Queues } from '#src/backend/matchmaking/queue.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import { type MatchPlan, pick } from '../fleet-plan.ts'
 import type { Studio } from '../fleet-server.ts'
+import { sizedRules } from '../guests.ts'
 import { ALLOCATION_WAIT_MS, ALLOCATOR_TIMEOUT_MS, SERVER_TIMEOUT_MS } from './hosting-history.ts'
 import type { MatchRun } from './match-client.ts'
 import { LOBBY_MIN_PLAYERS, LOBBY_SEATS } from './sim-friend.ts'
 import { SimGameServer } from './sim-game-server.ts'
 import { SimReceiver } from './sim-receiver.ts'
-import { directRules } from '#support/direct-rules.ts'
 import { SIM_RULES } from './sim-rules.ts'
 
 /** With the last two faults, a game server starts, but Gamemesh may never receive the allocator's response. */
@@ -80,7 +80,7 @@ export class SimStudio implements Studio {
       teamSize: 3,
       backfill: true,
       allowsRejoin: plan.allowsRejoin,
-      rules: plan.openSeats === 'rules' ? directRules(SIM_RULES) : undefined,
+      ...(plan.openSeats === 'rules' && sizedRules(run.world, SIM_RULES)),
     }
     const room = {
       ...table,

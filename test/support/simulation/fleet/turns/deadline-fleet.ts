@@ -1,12 +1,9 @@
-import type { Match } from '#src/backend/matches/match.ts'
+import { isRunningWithRules, type Match } from '#src/backend/matches/match.ts'
 import type { MatchStore } from '#src/backend/matches/ports.ts'
 import { between, type RandomStream } from '#src/base/rng.ts'
 import type { Violation } from '#src/lab/simulator/world/trace.ts'
-import type { AcceptSocket } from '#src/platform/http/sockets.ts'
-import { directRules } from '#support/direct-rules.ts'
 import { testQueues } from '#support/memory-matches.ts'
 import { withMethods } from '../../planted/planted-bug.ts'
-import type { SimHttpServer } from '../../world/sim-http.ts'
 import { SimProcess } from '../../world/sim-process.ts'
 import { type Delay, type FleetPlan, pick } from '../fleet-plan.ts'
 import {
@@ -17,6 +14,8 @@ import {
   type SabotagedServer,
 } from '../fleet-server.ts'
 import type { FleetResult, FleetWorld } from '../fleet-world.ts'
+import { isRejectedForLoad, sizedRules } from '../guests.ts'
+import { type MoveResponse, type ObservedMove, observeMoves } from '../observe-moves.ts'
 import type { FleetRule } from '../rules.ts'
 import { turnsPlan, turnsResult } from './turn-fleet.ts'
 import { TurnPlayer } from './turn-player.ts'
@@ -25,6 +24,17 @@ import { TURN_MS, TURN_RULES, type TurnState } from './turn-rules.ts'
 const QUEUE = 'turns'
 const MATCHES = 4
 const TURNS = 4
+/** Enough large moves to fill the window of the guests' reserves. */
+const GUEST_MATCHES = 28
+const GUEST_TURNS = 2
+/** One in this many guests moves without a socket, and therefore uses the small window instead of a reserve. */
+const OFFLINE_GUEST_INTERVAL = 5
+/** In a run with guests, the store writes about three of their rows per second. */
+const SLOW_BYTES_PER_MS = 400
+/** A shorter wait stops no clock. */
+const MIN_PAUSE_MS = 1_000
+/** The servers' clocks drift by this much from the true time. */
+const CLOCK_ERROR_MS = 30
 const STARTUP_MS = 4_000
 /** The players move, and each delay begins, at most this long before a deadline. */
 const LAST_MOMENT_MS = 500
@@ -37,19 +47,23 @@ const MAX_FLOOD_REQUESTS = 48
 const LONGEST_STALL_MS = 1_200
 const MAX_RESPONSE_BYTES = 64 * 1024
 
-/** A move that a server read before the deadline of its turn, and did not reject as overloaded or unavailable. */
-interface TimelyMove {
+/** A move that a server read before the deadline of its turn. */
+interface TimelyMove extends MoveResponse {
   readonly server: string
   readonly leftMs: number
-  readonly status: number
 }
 
 interface Turn {
   readonly matchId: string
   readonly state: TurnState
   readonly timelyMoves: TimelyMove[]
-  /** The version of the row in which a timer ended this turn. */
-  timerVersion?: number
+  /** The version of the row that began this turn. The next two fields come from that row. */
+  readonly version: number
+  readonly pausedMs: number
+  /** In wall time. */
+  readonly deadlineMs: number
+  /** When any server first read the turn's move. */
+  firstMoveAtMs?: number
 }
 
 /** The plan of a run in which players move at the last moment, and one of these delays hits each deadline. */
@@ -57,29 +71,47 @@ export function deadlinePlan(...delays: Delay[]): Partial<FleetPlan> {
   return { ...turnsPlan(), delays, skewMs: 0 }
 }
 
-/** Checks that a server applies a move that it read before the deadline before it fires the timer. */
+/** The plan of such a run with guests, whose moves fill their transfer windows. */
+export function classroomPlan(): Partial<FleetPlan> {
+  return { ...deadlinePlan('slow store'), hasGuests: true }
+}
+
+/**
+ * Checks that a server applies a move that it read before the deadline before it fires the timer, and that the move's
+ * wait counts for neither player.
+ *
+ * With guests, a whole class plays large matches on one server, and the store is slow. The moves therefore also wait in
+ * the transfer windows of their address.
+ */
 export class DeadlineFleet {
   readonly #world: FleetWorld
   readonly #delays: readonly Delay[]
   readonly #servers: readonly FleetServer[]
+  /** The servers that the players use. */
+  readonly #playerServers: readonly FleetServer[]
   readonly #random: RandomStream
   readonly #attacker: SimProcess
   /** Keyed by match ID and turn number. */
   readonly #turns = new Map<string, Turn>()
-  /** The server that committed each row, keyed by match ID and version. */
-  readonly #writers = new Map<string, string>()
+  /** The write that committed each row, keyed by match ID and version. */
+  readonly #writes = new Map<string, { readonly server: string; readonly sentAtMs: number }>()
+  readonly #delayedMatchIds = new Set<string>()
+  #isStoreSlow = false
+  #storeFreeAtMs = 0
 
   constructor(world: FleetWorld, delays: readonly Delay[], sabotage: Sabotage) {
-    const queues = testQueues({ name: QUEUE, rules: directRules(TURN_RULES) })
+    const queues = testQueues({ name: QUEUE, ...sizedRules(world, TURN_RULES) })
     const observed: Sabotage = {
       ...sabotage,
-      http: (http, server) => this.#observeMoves(sabotage.http?.(http, server) ?? http, server),
+      http: (http, server) =>
+        observeMoves(sabotage.http?.(http, server) ?? http, (move) => this.#moveRead(server, move)),
       matches: (store, server) => this.#observeWrites(sabotage.matches?.(store, server) ?? store, server),
     }
     this.#world = world
     this.#delays = delays
     this.#servers = createServers(world, observed, { ...NO_STUDIO, queues })
     this.#random = world.random('deadlines')
+    this.#playerServers = world.plan.hasGuests ? [pick(this.#random, this.#servers)] : this.#servers
     this.#attacker = new SimProcess('attacker', world.scheduler)
     world.matches.onCommit = (table, _key, row) => {
       if (table === 'matches' && row) this.#onCommit(JSON.parse(row.data), row.version)
@@ -87,42 +119,63 @@ export class DeadlineFleet {
   }
 
   async run(): Promise<FleetResult> {
-    const { scheduler } = this.#world
-    const origins = this.#servers.map(({ origin }) => origin)
-    const untilLastMoment = ({ nowMs }: TurnState) =>
-      this.#until(nowMs + TURN_MS - between(this.#random, 0, LAST_MOMENT_MS))
+    const { scheduler, plan } = this.#world
+    const { hasGuests } = plan
+    const origins = this.#playerServers.map(({ origin }) => origin)
 
     for (const server of this.#servers) server.start()
     await scheduler.runUntil(STARTUP_MS)
-    for (let index = 0; index < 2 * MATCHES; index++)
-      void new TurnPlayer(this.#world, `player-${index}`, origins, untilLastMoment).play(QUEUE)
-    await scheduler.runUntil(STARTUP_MS + (TURNS + 1) * TURN_MS)
+    for (let index = 0; index < 2 * (hasGuests ? GUEST_MATCHES : MATCHES); index++)
+      this.#addPlayer(`player-${index}`, origins, hasGuests && index % OFFLINE_GUEST_INTERVAL === 0)
+
+    // The matches start on a fast store, so that their first deadlines coincide.
+    await scheduler.runUntil(STARTUP_MS + TURN_MS / 2)
+    this.#isStoreSlow = hasGuests
+    await scheduler.runUntil(STARTUP_MS + (hasGuests ? GUEST_TURNS + 1.5 : TURNS + 1) * TURN_MS)
 
     const turns = [...this.#turns.values()]
     const lastStates = new Map(turns.map(({ matchId, state }) => [matchId, state]))
     return turnsResult(
       [...lastStates.values()],
-      turns.flatMap((turn) => this.#check(turn)),
+      turns.flatMap((turn) => [...this.#check(turn)]),
     )
   }
 
-  #onCommit({ matchId, stateJson, members }: Match, version: number): void {
-    const state: TurnState | null = JSON.parse(stateJson)
-    if (!state || this.#turns.has(`${matchId} ${state.turn}`)) return
-    this.#turns.set(`${matchId} ${state.turn}`, { matchId, state, timelyMoves: [] })
+  #addPlayer(userId: string, origins: readonly string[], movesOffline: boolean): void {
+    const player: TurnPlayer = new TurnPlayer(this.#world, userId, origins, (matchId, turn) => {
+      const { deadlineMs = 0 } = this.#turns.get(`${matchId} ${turn}`) ?? {}
+      const thinkingMs = this.#until(deadlineMs - between(this.#random, 0, LAST_MOMENT_MS))
+      if (movesOffline)
+        this.#world.scheduler.after(Math.max(0, thinkingMs - LAST_MOMENT_MS / 2), () =>
+          player.disconnectFor(0),
+        )
+      return thinkingMs
+    })
+    void player.play(QUEUE)
+  }
 
-    const previous = this.#turns.get(`${matchId} ${state.turn - 1}`)
-    if (previous && state.event === 'timer') previous.timerVersion = version
+  #onCommit(match: Match, version: number): void {
+    if (!isRunningWithRules(match)) return
+    const { matchId, members } = match
+    const { turn, mover, event, nowMs }: TurnState = JSON.parse(match.stateJson)
+    if (this.#turns.has(`${matchId} ${turn}`)) return
+
+    const state = { turn, mover, event, nowMs }
+    const { pausedMs } = match.clock
+    const deadlineMs = nowMs + TURN_MS + pausedMs
+    this.#turns.set(`${matchId} ${turn}`, { matchId, state, version, pausedMs, deadlineMs, timelyMoves: [] })
 
     const { scheduler } = this.#world
-    const deadlineMs = state.nowMs + TURN_MS
     const opponent = members.find(({ userId }) => userId !== state.mover)
     const illegalMove = { user_id: opponent?.userId, move: 0, state_version: 0 }
-    scheduler.after(this.#until(deadlineMs - between(this.#random, 0, LAST_MOMENT_MS)), () =>
-      this.#inject(pick(this.#random, this.#delays)),
-    )
+    // The delays of a whole class would add up to an outage.
+    if (this.#delayedMatchIds.size < MATCHES) this.#delayedMatchIds.add(matchId)
+    if (this.#delayedMatchIds.has(matchId))
+      scheduler.after(this.#until(deadlineMs - between(this.#random, 0, LAST_MOMENT_MS)), () =>
+        this.#inject(pick(this.#random, this.#delays)),
+      )
     scheduler.after(this.#until(deadlineMs + between(this.#random, 0, OPPONENT_MS)), () =>
-      this.#post(pick(this.#random, this.#servers), `/game/matches/${matchId}/moves`, illegalMove),
+      this.#post(pick(this.#random, this.#playerServers), `/game/matches/${matchId}/moves`, illegalMove),
     )
   }
 
@@ -146,73 +199,68 @@ export class DeadlineFleet {
     void this.#world.network.client(this.#attacker).send({
       method: 'POST',
       url: origin + path,
-      headers: { 'content-type': 'application/json' },
+      headers: { 'content-type': 'application/json', ...this.#world.operatorHeaders },
       body: JSON.stringify(body),
       signal: new AbortController().signal,
       maxResponseBytes: MAX_RESPONSE_BYTES,
     })
   }
 
-  #observeMoves(http: SimHttpServer, server: SabotagedServer): SimHttpServer {
-    return {
-      handle: async (request) => {
-        const [, matchId] = /^\/game\/matches\/(.+)\/moves$/.exec(request.target) ?? []
-        const recordStatus = matchId && this.#moveRead(server, matchId, JSON.parse(String(request.body)).move)
-        const response = await http.handle(request)
-        const { status, accept } = response
-        if (recordStatus) recordStatus(status)
-        return accept ? { ...response, accept: this.#observeSocket(accept, server) } : response
-      },
+  /** Returns the function that records the move's response. */
+  #moveRead({ name, runtime }: SabotagedServer, { matchId, move }: ObservedMove) {
+    const turn = this.#turns.get(`${matchId} ${String(move)}`)
+    if (turn) turn.firstMoveAtMs ??= this.#world.trueMs
+    // A pause that is not stored yet can only add to the time that is left.
+    const leftMs = turn ? turn.deadlineMs - runtime.wallNowMs() : 0
+    return (response: MoveResponse) => {
+      if (leftMs > 0) turn?.timelyMoves.push({ server: name, leftMs, ...response })
     }
   }
 
-  #observeSocket(accept: AcceptSocket, server: SabotagedServer): AcceptSocket {
-    const statusRecorders = new Map<string, (status: number) => void>()
-    return (socket) => {
-      const send = (text: string) => {
-        const { update_id: updateId, problem } = JSON.parse(text)
-        statusRecorders.get(updateId)?.(problem?.status ?? 200)
-        socket.send(text)
-      }
-      const listener = accept(withMethods(socket, { send }))
-
-      return withMethods(listener, {
-        message: (text) => {
-          const { type, match_id: matchId, update_id: updateId, move } = JSON.parse(text)
-          if (type === 'move') statusRecorders.set(updateId, this.#moveRead(server, matchId, move))
-          return listener.message(text)
-        },
-      })
-    }
-  }
-
-  /** Returns the function that records the status of the move's response. */
-  #moveRead({ name, runtime }: SabotagedServer, matchId: string, move: number): (status: number) => void {
-    const turn = this.#turns.get(`${matchId} ${move}`)
-    // Match time never runs ahead of the server's wall time, so a pause can only add to the time that is left.
-    const leftMs = turn ? turn.state.nowMs + TURN_MS - runtime.wallNowMs() : 0
-    return (status) => {
-      if (leftMs > 0 && status < 429) turn?.timelyMoves.push({ server: name, leftMs, status })
-    }
-  }
-
-  #observeWrites(store: MatchStore, { name }: SabotagedServer): MatchStore {
+  #observeWrites(store: MatchStore, { name, runtime }: SabotagedServer): MatchStore {
     return withMethods(store, {
       compareAndSet: async (table, key, expected, row, deadline) => {
+        const sentAtMs = this.#world.trueMs
+        if (table === 'matches' && this.#isStoreSlow) {
+          this.#storeFreeAtMs = Math.max(this.#storeFreeAtMs, sentAtMs) + row.data.length / SLOW_BYTES_PER_MS
+          await runtime.sleep(this.#until(this.#storeFreeAtMs))
+        }
+
         const isApplied = await store.compareAndSet(table, key, expected, row, deadline)
-        if (isApplied && table === 'matches') this.#writers.set(`${key} ${row.version}`, name)
+        if (isApplied && table === 'matches')
+          this.#writes.set(`${key} ${row.version}`, { server: name, sentAtMs })
         return isApplied
       },
     })
   }
 
-  #check({ matchId, state, timelyMoves, timerVersion }: Turn): Violation[] {
-    const timerServer = this.#writers.get(`${matchId} ${timerVersion}`)
-    const rule: FleetRule = 'a timer overtook a move that its server had read in time'
+  *#check(turn: Turn): Iterable<Violation<FleetRule>> {
+    const { matchId, state, timelyMoves, firstMoveAtMs } = turn
+    const next = this.#turns.get(`${matchId} ${state.turn + 1}`)
+    const write = this.#writes.get(`${matchId} ${next?.version}`)
+    if (!next || !write) return
+    const describe = (what: object) => `${matchId}, turn ${state.turn}: ${JSON.stringify(what)}`
 
-    return timelyMoves
-      .filter(({ server }) => server === timerServer)
-      .map((move) => ({ rule, detail: `${matchId}, turn ${state.turn}: ${JSON.stringify(move)}` }))
+    if (next.state.event === 'timer') {
+      for (const move of timelyMoves) {
+        const detail = describe(move)
+        if (move.status < 429 && move.server === write.server)
+          yield { rule: 'a timer overtook a move that its server had read in time', detail }
+        // A player's first move of a turn is their only one in flight.
+        if (isRejectedForLoad(move) && move === timelyMoves[0])
+          yield { rule: 'a timely move was rejected for load, and lost its turn', detail }
+      }
+    }
+
+    // These runs have no outage, so only the wait of the event that ended the turn can explain a pause.
+    const isMove = next.state.event === 'move'
+    const waitedMs = write.sentAtMs - (isMove ? (firstMoveAtMs ?? write.sentAtMs) : turn.deadlineMs)
+    const pausedMs = next.pausedMs - turn.pausedMs
+    const detail = describe({ waitedMs, pausedMs })
+    if (pausedMs > (waitedMs + CLOCK_ERROR_MS < MIN_PAUSE_MS ? 0 : waitedMs + CLOCK_ERROR_MS))
+      yield { rule: 'a match was paused for longer than its move waited', detail }
+    if (isMove && next.deadlineMs - write.sentAtMs < TURN_MS - MIN_PAUSE_MS - CLOCK_ERROR_MS)
+      yield { rule: "a move's wait shortened the next turn", detail }
   }
 
   #until(wallMs: number): number {

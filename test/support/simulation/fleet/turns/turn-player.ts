@@ -9,21 +9,18 @@ interface TurnMatch {
   readonly state: TurnState | null
 }
 
+type ThinkingMs = (matchId: string, turn: number) => number
+
 /** By default, moves within half of a turn after seeing it. */
 export class TurnPlayer {
   hasStopped = false
   readonly closeCodes: (number | undefined)[] = []
   readonly #client: PlayerClient<TurnMatch>
-  readonly #thinkingMs: (state: TurnState) => number
+  readonly #thinkingMs: ThinkingMs
   #turn = 0
   #offlineUntilMs = 0
 
-  constructor(
-    world: FleetWorld,
-    userId: string,
-    origins: readonly string[],
-    thinkingMs?: (state: TurnState) => number,
-  ) {
+  constructor(world: FleetWorld, userId: string, origins: readonly string[], thinkingMs?: ThinkingMs) {
     this.#client = new PlayerClient(world, userId, origins)
     this.#thinkingMs = thinkingMs ?? (() => between(this.#client.random, 0, TURN_MS / 2))
   }
@@ -58,7 +55,7 @@ export class TurnPlayer {
     const { turn } = match.state
     this.#turn = turn
 
-    await this.#client.runtime.sleep(this.#thinkingMs(match.state))
+    await this.#client.runtime.sleep(this.#thinkingMs(match.match_id, turn))
     const fields = { move: turn, state_version: match.state_version, update_id: String(turn) }
     await this.#client.move(match.match_id, fields)
   }
