@@ -17,7 +17,7 @@ const SCHOOL = '192.0.2.1'
 type Move = 'play' | 'slow' | 'win'
 
 /** Each player is alone in a match. A move starts a new turn, and a timer ends the match. */
-function createServer({ stateKib = 1, queue = {} as Partial<Queue> } = {}) {
+function createServer({ stateKib = 1, queue = {} }: { stateKib?: number; queue?: Partial<Queue> } = {}) {
   const padding = 'x'.repeat(stateKib * 1024 - 100)
   const cpu = { neededMs: 0, share: 1 }
   const rules: Rules = {
@@ -72,7 +72,7 @@ function createServer({ stateKib = 1, queue = {} as Partial<Queue> } = {}) {
 
   /** Makes the store serve one statement about a match at a time. Returns the turn that each write leaves. */
   function slowDown(statementMs: number): number[] {
-    const { read, compareAndSet, putEntry } = { ...store }
+    const fast = { ...store }
     const turnsMs: number[] = []
     let freeAtMs = 0
     const waitForStore = () => {
@@ -80,15 +80,18 @@ function createServer({ stateKib = 1, queue = {} as Partial<Queue> } = {}) {
       return runtime.sleep(freeAtMs - runtime.monotonicNowMs())
     }
 
-    store.read = async (...args) => (args[0] === 'matches' && (await waitForStore()), read(...args))
-    store.putEntry = (...args) => waitForStore().then(() => putEntry(...args))
+    store.read = async (...args) => {
+      if (args[0] === 'matches') await waitForStore()
+      return fast.read(...args)
+    }
+    store.putEntry = (...args) => waitForStore().then(() => fast.putEntry(...args))
     store.compareAndSet = async (...args) => {
-      if (args[0] !== 'matches') return compareAndSet(...args)
+      if (args[0] !== 'matches') return fast.compareAndSet(...args)
 
       const { timerAtMs, clock }: RulesMatch = JSON.parse(args[3].data)
       if (timerAtMs !== undefined) turnsMs.push(timerAtMs + clock.pausedMs - runtime.wallNowMs())
       await waitForStore()
-      return compareAndSet(...args)
+      return fast.compareAndSet(...args)
     }
     return turnsMs
   }
@@ -175,7 +178,7 @@ describe("a member's only move in flight", () => {
     const outcome = send(account('ann'), matchId, 'slow')
     await advance(100)
 
-    expect(await Promise.race([outcome, 'pending'])).toBe('rate_limited')
+    expect(await Promise.race([outcome, Promise.resolve('pending')])).toBe('rate_limited')
   })
 })
 
@@ -212,6 +215,6 @@ describe('a move for a match that its sender is not in', () => {
     for (const other of players(20 * REQUESTS_PER_TURN, guest)) void send(other, runtime.newId())
     const outcome = send(account('ann'), matchId)
     await advance(300)
-    expect(await Promise.race([outcome, 'pending'])).toBe('applied')
+    expect(await Promise.race([outcome, Promise.resolve('pending')])).toBe('applied')
   })
 })

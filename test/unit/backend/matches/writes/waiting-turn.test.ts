@@ -40,7 +40,7 @@ const reduce: Rules<Chess>['reduce'] = (stored, event, { nowMs }) => {
 }
 
 async function startChess(queue: Partial<Queue> = {}) {
-  const cluster = createCluster({ rules: directRules({ reduce, view: (state) => state } as Rules), ...queue })
+  const cluster = createCluster({ rules: directRules({ reduce, view: (state) => state }), ...queue })
   const { runtime, regional, memory } = cluster
   const match = await cluster.lobby('ann', 'bob')
   await match.start('ann')
