@@ -48,7 +48,7 @@ export function serveInMemory(app: RequestListener): SimHttpServer {
         const res = new ServerResponse(req)
         const state = { closed: false, headersSent: false, writableEnded: false, writableFinished: false }
         for (const name of Object.keys(state) as (keyof typeof state)[])
-          Object.defineProperty(res, name, { get: () => state[name] })
+          Object.defineProperty(res, name, { get: () => state[name], configurable: true })
 
         const close = () => {
           if (state.closed) return

@@ -226,10 +226,13 @@ describe('a flood of downloads', () => {
     expect(downloads).toHaveLength(100)
   })
 
-  it('[LOAD-2350] does not wait for clients that have stopped reading', async () => {
+  it.each([
+    ['in the middle of a file', 'writableNeedDrain'],
+    ['at the end of a file', 'writableEnded'],
+  ])('[LOAD-2350] does not wait for clients that have stopped reading %s', async (_where, flag) => {
     const { advance, downloads } = floodServer()
     await advance(1)
-    for (const res of downloads) Object.defineProperty(res, 'writableNeedDrain', { value: true })
+    for (const res of downloads) Object.defineProperty(res, flag, { value: true })
     await advance(10)
     expect(downloads).toHaveLength(2 * MAX_DOWNLOADS_UNDER_LOAD)
   })
