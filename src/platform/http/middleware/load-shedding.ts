@@ -164,7 +164,12 @@ export class LoadShedder {
     if (this.#downloadQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(res.locals)
 
     const shedAtMs = this.#deps.runtime.monotonicNowMs() + MAX_DOWNLOAD_WAIT_MS
+    // The connection would otherwise be closed for its silence while the download waits.
+    const { timeout: stalledMs = 0 } = req.socket
+    res.setTimeout(0)
     await this.#wait((resume) => this.#downloadQueue.push({ res, shedAtMs, resume }))
+    res.setTimeout(stalledMs)
+
     if (!this.#downloads.has(res)) this.#rejectRequest(res.locals, !hasDisconnected(req, res))
     next()
   }

@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
 import type { Response } from 'express'
 import { serveInMemory, type SimRequest } from '#support/simulation/world/sim-http.ts'
@@ -8,6 +9,7 @@ import {
   MAX_QUEUE_LENGTH,
   MAX_SOCKETS_PER_TURN,
 } from '#src/platform/http/middleware/load-shedding.ts'
+import { listen } from '#src/platform/http/listen.ts'
 import { testApp, testDeps, TIMEOUT_MS } from '../test-app.ts'
 
 const OVERLOADED = {
@@ -251,6 +253,24 @@ describe('a download', () => {
     shedder.connectionAccepted()
     await advance(TIMEOUT_MS)
     expect(downloads).toHaveLength(1)
+  })
+
+  it('[LOAD-2351] keeps its connection while it waits, and can stall for only the usual time afterward', async () => {
+    const stalledMs = 200
+    const deps = testDeps()
+    const runtime = { ...deps.runtime, sleep: () => setTimeout(2 * stalledMs) }
+    const shedder = new LoadShedder({ ...deps, runtime })
+    const { app } = testApp((routes) => {
+      routes.get('/file', shedder.downloadMiddleware, (req, res) => void res.json(req.socket.timeout))
+    })
+    const server = await listen(app, { host: '127.0.0.1', port: 0, log: deps.log, limits: { stalledMs } })
+
+    try {
+      const response = await fetch(`http://127.0.0.1:${server.port}/file`)
+      expect(await response.json()).toBe(stalledMs)
+    } finally {
+      await server.close(0)
+    }
   })
 
   it('does not start if its client has disconnected', async () => {
