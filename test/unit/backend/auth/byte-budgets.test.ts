@@ -260,6 +260,33 @@ describe('a page of a log', () => {
     expect((await readPage(5)).body).toMatchObject({ through: 6, has_more: false })
   })
 
+  it('[LOAD-2362] comes from the store if it starts where the followed row and its last chunk end', async () => {
+    const server = meteredServer()
+    const id = await server.startLobby('live', 'alice')
+    for (const move of ['log', 'log']) await server.move('alice', id, move)
+    // The write that records the socket also moves the full tail into a chunk.
+    await server.connect('alice', new Client())
+    await server.advance(1_000)
+    server.traffic.readBytes = 0
+
+    const { body } = await server.send(ALICE, `GET /game/matches/${id}/log?after=3`).expect(200)
+    expect(body).toMatchObject({ through: 3, has_more: false })
+    expect(server.traffic.readBytes).toBeGreaterThan(0)
+  })
+
+  it('[LOAD-2362] is sent to a member whose join the server has not heard of', async () => {
+    const { connect, store, runtime, id, readPage } = await startLoggedMatch()
+    await connect('alice', new Client())
+    const deadline = runtime.deadline(1_000)
+    const { version = 0, data = '' } = (await store.read('matches', id, 'serial', deadline)) ?? {}
+    const row = JSON.parse(data)
+    const members = [...row.members, { ...row.members[0], userId: 'bob' }]
+    const next = { version: version + 1, data: JSON.stringify({ ...row, members }) }
+    await store.compareAndSet('matches', id, version, next, deadline)
+
+    await readPage(0, BOB).expect(200)
+  })
+
   it('[LOAD-2362] needs a seat and a budget, even if it needs no store call', async () => {
     const server = await startLoggedMatch()
     await server.connect('alice', new Client())

@@ -3,6 +3,7 @@ import { expect, it, jest } from '@jest/globals'
 import type { ComposeDeps } from '#src/backend/wiring/deps.ts'
 import { PROBLEM_TYPE } from '#src/platform/http/headers.ts'
 import { createProblemDocument } from '#src/platform/http/problems.ts'
+import { CONFIG } from '#support/backend/composed-main.ts'
 import { ALICE, MALLORY, matchServer, OPERATOR, playerToken } from '#support/backend/match-fixture.ts'
 
 const LATE_MOVES = 16
@@ -18,9 +19,21 @@ const client: ComposeDeps['client'] = {
   close: async () => {},
 }
 
+interface Options {
+  readonly isSaturated?: boolean
+  readonly count?: number
+  readonly areStrangers?: boolean
+  readonly config?: ComposeDeps['config']
+}
+
 /** Alice is in a match, and other matches' moves have been waiting for a second. */
-async function serverWithLateMoves({ isSaturated = true, count = LATE_MOVES, areStrangers = false } = {}) {
-  const server = matchServer('protected', {}, { client, ...(isSaturated && { idleMs: () => 0 }) })
+async function serverWithLateMoves({
+  isSaturated = true,
+  count = LATE_MOVES,
+  areStrangers = false,
+  config = CONFIG,
+}: Options = {}) {
+  const server = matchServer('protected', {}, { client, config, ...(isSaturated && { idleMs: () => 0 }) })
   const path = await server.startMatch('secrets')
   const { store, runtime, advance, send } = server
 
@@ -76,6 +89,18 @@ it('[LOAD-2353] a start is still forwarded to a region, but a ticket is rejected
 
   await send(MALLORY, ...START).expect(409, /active_session_exists/)
   await send(MALLORY, 'PUT /game/players/mallory/ticket', { queue: 'duel' }).expect(503)
+  await catchUp()
+})
+
+it('[LOAD-1742] a regional server rejects a start', async () => {
+  const regional = {
+    role: 'regional',
+    region: 'eu',
+    publicUrl: 'http://eu',
+    mainServerUrl: 'http://main',
+  } as const
+  const { send, catchUp } = await serverWithLateMoves({ config: { ...CONFIG, ...regional } })
+  await send(MALLORY, ...START).expect(503, /overloaded/)
   await catchUp()
 })
 

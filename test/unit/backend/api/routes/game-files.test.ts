@@ -201,12 +201,17 @@ describe('an overloaded server', () => {
   })
   const app = createApp(appDeps).get('/shop', (_req, res) => void res.json({}))
 
-  it.each(['/', '/tv', '/%69ndex.html', '/assets/game.js', '/docs/swagger-ui-bundle.js', '/openapi.json'])(
-    'sheds a download of %s',
-    async (path) => {
-      expect((await get(app, path)).body).toMatchObject({ status: 503, code: 'overloaded' })
-    },
-  )
+  it.each([
+    '/',
+    '/tv',
+    '/%69ndex.html',
+    '/assets/game.js',
+    '/assets/console.js',
+    '/docs/swagger-ui-bundle.js',
+    '/openapi.json',
+  ])('sheds a download of %s', async (path) => {
+    expect((await get(app, path)).body).toMatchObject({ status: 503, code: 'overloaded' })
+  })
 
   it.each(['/', '/tv?seat=2', '/docs'])(
     '[HTTP-2352] gives a browser a page that retries %s',

@@ -106,9 +106,10 @@ function createDispatcher(
     if (isSaturated) throw new RequestRejectedError('overloaded', 'Nothing was changed.')
   }
   const start = (context = requestContext(runtime)) => dispatcher.start(request(), false, context, checkLoad)
+  const startForwarded = () => dispatcher.start(request(), true, requestContext(runtime), checkLoad)
   const explain = () => placer.explain(request(), requestContext(runtime))
   const requestedRegions = () => requests.map(({ region }) => region)
-  return { start, explain, requests, runtime, advance, store, requestedRegions }
+  return { start, startForwarded, explain, requests, runtime, advance, store, requestedRegions }
 }
 
 describe('a saturated main server', () => {
@@ -116,6 +117,11 @@ describe('a saturated main server', () => {
     const { start, requestedRegions } = createDispatcher({ eu: async () => busy }, { isSaturated: true })
     await expect(start()).rejects.toMatchObject({ code: 'overloaded' })
     expect(requestedRegions()).toEqual(['eu'])
+  })
+
+  it('[LOAD-1742] does not host a start that another main server has forwarded', async () => {
+    const { startForwarded } = createDispatcher({}, { isSaturated: true })
+    await expect(startForwarded()).rejects.toMatchObject({ code: 'overloaded' })
   })
 
   it('[LOAD-2353] does not claim that nothing was changed after a region has lost its response', async () => {

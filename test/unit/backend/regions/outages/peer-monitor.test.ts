@@ -87,6 +87,45 @@ describe.each([2, 4])('a busy main server in a cluster of %i', (size) => {
   )
 })
 
+describe('a slow peer', () => {
+  /** The test decides the outcome of each ping. */
+  function monitorSlowPeer() {
+    const { runtime, advance } = manualRuntime()
+    const pings: ((hasResponded: boolean) => void)[] = []
+    const send = () => new Promise<boolean>((resolve) => pings.push(resolve))
+    const discovery = { ...NO_PEERS, peerName: (runId: string) => runId, isSlow: () => true, send }
+    const { peerMonitor: peers, readLeases } = monitorPeers({ ...IDLE, discovery, runtime })
+    readLeases([{ runId: 'eu', renewedAt: runtime.wallNowMs() }])
+    return { peers, pings, advance }
+  }
+
+  it('[LOAD-2332] delays a timer for at most 10 seconds', () => {
+    const { peers } = monitorSlowPeer()
+    expect([peers.isUnconfirmed('eu', 9_999), peers.isUnconfirmed('eu', 10_000)]).toEqual([true, false])
+  })
+
+  it('[LOAD-2332] stops delaying a timer once it has missed a ping', async () => {
+    const { peers, pings, advance } = monitorSlowPeer()
+    expect(peers.isUnconfirmed('eu', 400)).toBe(true)
+    pings[0]?.(false)
+    await advance(1)
+    expect(peers.isUnconfirmed('eu', 401)).toBe(false)
+  })
+
+  it('[LOAD-2330] has not failed if a ping times out after it has responded to a later one', async () => {
+    const { peers, pings, advance } = monitorSlowPeer()
+    peers.check('eu')
+    await advance(1_000)
+    peers.check('eu')
+
+    pings[1]?.(true)
+    await advance(1)
+    pings[0]?.(false)
+    await advance(1)
+    expect([pings.length, peers.failures('eu')]).toEqual([2, []])
+  })
+})
+
 describe('on the real mesh', () => {
   /** Sends a message and a ping to `eu` twice a second, while `eu` reads its sockets only once per turn. */
   async function loadWithTurns(

@@ -239,6 +239,21 @@ describe('a flood of downloads', () => {
     expect(downloads).toHaveLength(2 * MAX_DOWNLOADS_UNDER_LOAD)
   })
 
+  it('[LOAD-2351] stays limited in the turns that accept connections', async () => {
+    const { shedder, advance, downloads } = floodServer()
+    for (let turn = 0; turn < 5; turn++) {
+      shedder.connectionAccepted()
+      await advance(1)
+    }
+    expect(downloads).toHaveLength(MAX_DOWNLOADS_UNDER_LOAD)
+  })
+
+  it('[LOAD-2351] is shed at once if its queue is full', async () => {
+    const { get, advance } = createServer(100)
+    const responses = Array.from({ length: MAX_QUEUE_LENGTH + 1 }, () => get('/file'))
+    expect(await Promise.race([responses.at(-1), advance(50)])).toMatchObject(OVERLOADED)
+  })
+
   it('[LOAD-2351] is shed after 30 seconds', async () => {
     const { advance, responses } = floodServer(1_000)
     await advance(MAX_DOWNLOAD_WAIT_MS + 6_000)
