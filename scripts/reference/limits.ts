@@ -516,7 +516,7 @@ export function limits(): string {
       [
         [
           'The guests list their matches at once, and the store is far away. A read counts as at least 4 KiB until it returns, or as an eighth of the largest state that any queue allows if that is more.',
-          'At 150 ms from the store, an address reads up to 1,700 matches per second, or 430 if a queue allows 128 KiB. 144 lists of 20 tiny matches take 2 to 5 seconds, or 7 to 11.',
+          'At 150 ms from the store, an address reads up to 1,700 matches per second, or 430 if a queue allows 128 KiB. 144 lists of 20 tiny matches take 2 to 5 seconds. With such a queue, they take 7 to 11.',
         ],
         [
           'The guests reload at once, and their states are large. Each page requests its ticket, which costs the row of its match.',

@@ -1,6 +1,7 @@
 /** The part of a `Deadline` that a transfer needs. */
 export interface TransferDeadline {
   readonly expired: boolean
+  queuedMs: number
   onAbort(listener: () => void): () => void
 }
 

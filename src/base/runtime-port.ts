@@ -148,6 +148,8 @@ export class Deadline {
   readonly span: Span | undefined
   readonly priority: Priority | undefined
   readonly budget: ByteBudget | undefined
+  /** How long the calls with this deadline have waited in this server's queues. Each queue adds its own wait. */
+  queuedMs = 0
   readonly #nowMs: () => number
   readonly #cancelTimer: () => void
   #abortReason: DeadlineExceededError | undefined

@@ -11,7 +11,7 @@ import type { BudgetOperation, ByteBudget, Transfer, TransferDeadline } from '..
 import type { Runtime } from '../../base/runtime-port.ts'
 import { type BucketLimits, TokenBuckets } from '../../base/token-buckets.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import { type Sender, TransferWindows } from './transfer-windows.ts'
+import { TransferWindows } from './transfer-windows.ts'
 
 /**
  * The buckets count whole KiB.
@@ -38,8 +38,8 @@ export const RESERVE_KIB: BucketLimits = { burstUnits: 96, msPerUnit: 1_000 / 32
  */
 const MAX_WAIT_MS = 2_500
 /**
- * One player can fill the small window alone. If their other changes could queue up there, the player could make their
- * own move wait behind them, and stop the match's clock.
+ * One player can fill the small window for changes alone. If their second move could wait there for a second, they
+ * could stop the match's clock.
  */
 const MAX_CHANGE_WAIT_MS = 500
 
@@ -47,13 +47,17 @@ const MAX_CHANGE_WAIT_MS = 500
  * Each kind of call has its own window, so that a move never waits behind the reads from its address.
  * Ordinary moves use the reserve.
  * The changes beyond it get a small window, because a write costs Cassandra several times as much as a read.
- * A player's only move in flight waits until its deadline, whatever its window's `maxWaitMs` is.
+ *
+ * A player's only move in flight waits until its deadline. It waits only behind the moves of other guests, so no player
+ * can fill its window alone.
  */
 export const WINDOWS = {
   read: { maxBytes: 1_024 * KIB, maxWaitMs: MAX_WAIT_MS },
   free: { maxBytes: 2_048 * KIB, maxWaitMs: MAX_WAIT_MS },
   reserve: { maxBytes: 2_048 * KIB, maxWaitMs: MAX_WAIT_MS },
   change: { maxBytes: 256 * KIB, maxWaitMs: MAX_CHANGE_WAIT_MS },
+  reserveMove: { maxBytes: 2_048 * KIB, maxWaitMs: Infinity },
+  move: { maxBytes: 256 * KIB, maxWaitMs: Infinity },
 }
 
 const ACCOUNT_EXHAUSTED =
@@ -92,6 +96,8 @@ export class ByteBudgets {
       free: new TransferWindows(clock, WINDOWS.free),
       reserve: new TransferWindows(clock, WINDOWS.reserve),
       change: new TransferWindows(clock, WINDOWS.change),
+      reserveMove: new TransferWindows(clock, WINDOWS.reserveMove),
+      move: new TransferWindows(clock, WINDOWS.move),
     }
     this.#onAddressExhausted = onAddressExhausted
   }
@@ -111,16 +117,15 @@ export class ByteBudgets {
       if (unpaidKib > 0) pay(lastSource ?? this.#account(payer), unpaidKib)
     }
     const admit = (operation: BudgetOperation) => {
-      const kind = operation === 'read' ? 'read' : 'change'
-      const source = (lastSource = this.#chooseSource(payer, kind))
-      const windows = this.#windows[source.name === 'reserve' ? 'reserve' : kind]
-      const sender = { owner, isPatient: operation === 'move' }
+      const source = (lastSource = this.#chooseSource(payer, operation))
+      const reserveWindow = operation === 'move' ? 'reserveMove' : 'reserve'
+      const windows = this.#windows[source.name === 'reserve' ? reserveWindow : operation]
       const admitted: ByteBudget = {
         owner,
         admit: () => admitted,
         mustWait: () => windows.isFull(owner),
         transfer: (transfer, deadline) =>
-          this.#transfer(transfer, deadline, windows, sender, (kib) => pay(source, kib)),
+          this.#transfer(transfer, deadline, windows, owner, (kib) => pay(source, kib)),
         payForResponse,
       }
       return admitted
@@ -145,16 +150,16 @@ export class ByteBudgets {
       admit: () => free,
       mustWait: () => this.#windows.free.isFull(owner),
       transfer: ({ call, expectedBytes }, deadline) =>
-        this.#windows.free.run({ owner }, expectedBytes, deadline, call),
+        this.#windows.free.run(owner, expectedBytes, deadline, call),
       payForResponse() {},
     }
     return free
   }
 
   /** Throws `rate_limited` if nothing can pay for the operation. */
-  #chooseSource(payer: Payer, operation: 'read' | 'change'): Source {
+  #chooseSource(payer: Payer, operation: BudgetOperation): Source {
     const { userId, address, hasReserve } = payer
-    if (operation === 'change' && hasReserve && this.#reserves.overdrawnForMs(userId) === 0)
+    if (operation !== 'read' && hasReserve && this.#reserves.overdrawnForMs(userId) === 0)
       return this.#reserve(payer)
 
     const accountWaitMs = this.#accounts.overdrawnForMs(userId)
@@ -165,7 +170,7 @@ export class ByteBudgets {
 
     this.#onAddressExhausted(address)
     // The reserve can recover long before the address does, so a change should be retried soon.
-    throw rateLimited(ADDRESS_EXHAUSTED, operation === 'change' ? 1_000 : addressWaitMs)
+    throw rateLimited(ADDRESS_EXHAUSTED, operation === 'read' ? addressWaitMs : 1_000)
   }
 
   #reserve(payer: Payer): Source {
@@ -185,7 +190,7 @@ export class ByteBudgets {
     { call, expectedBytes, actualBytes }: Transfer<T>,
     deadline: TransferDeadline,
     windows: TransferWindows,
-    sender: Sender,
+    owner: string,
     pay: (kib: number) => void,
   ): Promise<T> {
     const expectedKib = Math.ceil(expectedBytes() / KIB)
@@ -197,7 +202,7 @@ export class ByteBudgets {
       return call()
     }
     try {
-      const result = await windows.run(sender, expectedBytes, deadline, start)
+      const result = await windows.run(owner, expectedBytes, deadline, start)
       pay(Math.ceil(actualBytes(result) / KIB) - expectedKib)
       return result
     } catch (error) {

@@ -17,15 +17,8 @@ export interface WindowLimits {
   readonly maxWaitMs: number
 }
 
-export interface Sender {
-  /** Names the window. */
-  readonly owner: string
-  /** Lets the call wait until its deadline. */
-  readonly isPatient?: boolean
-}
-
 interface WaitingCall {
-  readonly rejectAtMs: number
+  readonly sinceMs: number
   start(): void
   reject(): void
 }
@@ -52,7 +45,7 @@ export class TransferWindows {
 
   /** Starts `call` synchronously if the window has room. The last call to start may exceed the window. */
   async run<T>(
-    { owner, isPatient }: Sender,
+    owner: string,
     expectedBytes: () => number,
     deadline: TransferDeadline,
     call: () => Promise<T>,
@@ -66,9 +59,11 @@ export class TransferWindows {
       bytes = Math.max(1, Math.ceil(expectedBytes()))
       window.bytesInFlight += bytes
     }
-    const maxWaitMs = isPatient ? Infinity : this.#limits.maxWaitMs
-    if (this.isFull(owner)) await this.#waitForRoom(window, enter, maxWaitMs, deadline)
-    else enter()
+    if (this.isFull(owner)) {
+      const sinceMs = this.#clock.monotonicNowMs()
+      await this.#waitForRoom(window, enter, deadline)
+      deadline.queuedMs += this.#clock.monotonicNowMs() - sinceMs
+    } else enter()
 
     try {
       return await call()
@@ -79,15 +74,10 @@ export class TransferWindows {
     }
   }
 
-  #waitForRoom(
-    window: Window,
-    enter: () => void,
-    maxWaitMs: number,
-    deadline: TransferDeadline,
-  ): Promise<void> {
+  #waitForRoom(window: Window, enter: () => void, deadline: TransferDeadline): Promise<void> {
     return new Promise((resolve, reject) => {
       const call: WaitingCall = {
-        rejectAtMs: this.#clock.monotonicNowMs() + maxWaitMs,
+        sinceMs: this.#clock.monotonicNowMs(),
         start() {
           window.waiting.delete(call)
           enter()
@@ -104,9 +94,10 @@ export class TransferWindows {
   }
 
   #startWaiting(window: Window): void {
+    const { maxBytes, maxWaitMs } = this.#limits
     for (const call of window.waiting) {
-      if (this.#clock.monotonicNowMs() > call.rejectAtMs) call.reject()
-      else if (window.bytesInFlight < this.#limits.maxBytes) call.start()
+      if (this.#clock.monotonicNowMs() - call.sinceMs > maxWaitMs) call.reject()
+      else if (window.bytesInFlight < maxBytes) call.start()
       else return
     }
   }

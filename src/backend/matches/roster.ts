@@ -7,6 +7,7 @@ import {
   isEmpty,
   isPrivate,
   isRunningOnGameServer,
+  isRunningWithRules,
   isVisible,
   type Match,
   type Member,
@@ -37,6 +38,11 @@ export function isNonmember(match: Match, userId: string | undefined): boolean {
 export function isCurrentMember(match: Match, userId: string): boolean {
   const member = findMember(match, userId)
   return member !== undefined && !member.departure
+}
+
+/** Returns true if the player is in a match that can accept their moves. */
+export function isPlaying(match: Match | undefined, userId: string): boolean {
+  return match !== undefined && isRunningWithRules(match) && isCurrentMember(match, userId)
 }
 
 export function hasOpenSeat(match: Match, userId: string): boolean {

@@ -43,9 +43,9 @@ export const logPageResponse = z
       )
       .meta({ description: 'Oldest first. A page never splits a state version, and can be empty.' }),
     through: z.int().min(0).meta({ description: 'The last state version that this page covers.' }),
-    has_more: z
-      .boolean()
-      .meta({ description: 'True if another page follows. Request it with `through` as `after`.' }),
+    has_more: z.boolean().meta({
+      description: 'True if another page follows, which can be empty. Request it with `through` as `after`.',
+    }),
   })
   .meta({ id: 'MatchLogPage' })
 

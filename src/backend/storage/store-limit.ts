@@ -14,10 +14,10 @@ export const MAX_QUEUED_CALLS = 20_000
  */
 const MAX_WAIT_RATIO = 1 / 2
 /**
- * The call that would be shed soonest starts first. A move that waits in another priority's queue has a much later
- * deadline than the calls around it, and they would all overtake it.
+ * Outside the queue for moves, a call is shed after this time at the latest. The call that would be shed soonest starts
+ * first, so without this limit, a move in another queue would be overtaken by every call with a shorter deadline.
  */
-const MAX_WAIT_MS = { move: Infinity, other: 5_000 }
+const MAX_WAIT_MS = 5_000
 /** The store counts as overloaded for `OVERLOAD_MEMORY_MS` after a call was shed or waited this long. */
 const OVERLOAD_WAIT_MS = 1_000
 const OVERLOAD_MEMORY_MS = 5_000
@@ -114,7 +114,7 @@ export class StoreLimit {
     const queue = this.#queues[priority]
     if (queue.length >= MAX_QUEUED_CALLS) return this.#shed(queue)
     const queuedAtMs = this.#runtime.monotonicNowMs()
-    const maxWaitMs = MAX_WAIT_MS[priority === 'move' ? 'move' : 'other']
+    const maxWaitMs = priority === 'move' ? Infinity : MAX_WAIT_MS
     const shedAtMs = queuedAtMs + Math.min(deadline.remainingMs() * MAX_WAIT_RATIO, maxWaitMs)
     return new Promise((resolve) => {
       queue.length += 1
@@ -122,6 +122,7 @@ export class StoreLimit {
         queue.length -= 1
         stopListening()
         const nowMs = this.#runtime.monotonicNowMs()
+        deadline.queuedMs += nowMs - queuedAtMs
         if (nowMs >= shedAtMs && !this.#admitted.has(deadline)) return resolve(this.#shed(queue))
         if (nowMs - queuedAtMs >= OVERLOAD_WAIT_MS) this.#recordOverload()
         if (priority === 'move' && nowMs - queuedAtMs >= DELAYED_MOVE_MS) this.#lastHighShedAtMs = nowMs

@@ -31,7 +31,7 @@ type ApplyMove = (deadline: Deadline, isAbandoned: () => boolean) => Promise<Mat
 
 interface Sender {
   readonly isDisconnected: () => boolean
-  /** Only a move with priority shows that the server is behind. Any guest can make the others wait. */
+  /** Only moves with priority count toward `isBehind`. A flood of other moves must not lock out newcomers. */
   readonly hasPriority: boolean
   readonly budget?: ByteBudget | undefined
 }

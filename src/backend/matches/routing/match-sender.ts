@@ -5,7 +5,7 @@ import type { TicketChange } from './ticket-position.ts'
 
 /**
  * A message waits this long for each unacknowledged message to the same server. A slow or distant server therefore gets
- * larger batches, and never has more than about 30 in flight.
+ * larger batches, and has about 30 in flight, or 80 if it stops responding while it counts as slow.
  */
 const DELAY_PER_MESSAGE_MS = 5
 /** Leaves room for other senders within the mesh's 1,000 open queries. */

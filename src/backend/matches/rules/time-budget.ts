@@ -105,7 +105,7 @@ export class TimeBudget {
 
     const nowMs = this.#clock.monotonicNowMs()
     const hasTimedOut = nowMs - history.timedOutAtMs < MEMORY_MS
-    return !hasTimedOut && !isHeavy(history, nowMs)
+    return !hasTimedOut && history.heavyDebt.at(nowMs) < HEAVY_BURST_MS
   }
 
   /** True if a caller who did nothing wrong was rejected, and may not have retried yet. */

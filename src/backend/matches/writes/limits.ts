@@ -1,5 +1,5 @@
 import { between } from '../../../base/rng.ts'
-import type { Runtime } from '../../../base/runtime-port.ts'
+import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import { MatchRejectedError } from '../errors.ts'
 import { TIMER_GRACE_MS } from './catch-up.ts'
 
@@ -38,8 +38,10 @@ export function tooManyQueued(): MatchRejectedError {
 }
 
 /** Waits before a move or a timer tries an overloaded store, or busy rules, again. */
-export function waitOutOverload(runtime: Runtime): Promise<void> {
-  return runtime.sleep(between(runtime.random('matches'), OVERLOAD_RETRY_MS.min, OVERLOAD_RETRY_MS.max))
+export function waitOutOverload(runtime: Runtime, deadline: Deadline): Promise<void> {
+  const delayMs = between(runtime.random('matches'), OVERLOAD_RETRY_MS.min, OVERLOAD_RETRY_MS.max)
+  deadline.queuedMs += delayMs
+  return runtime.sleep(delayMs)
 }
 
 /** The first retry is immediate. */

@@ -2,7 +2,7 @@ import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import { LATE_RESPONSE_MS, RESPONSE_MS } from './intervals.ts'
 import type { Mesh, MessageTopic } from './mesh-port.ts'
 
-/** A peer is slow for this long after a late response. That outlasts a timeout, so a slow peer stays slow. */
+/** A peer is slow for this long after a late response, which leaves time for its next late response to arrive. */
 const MEMORY_MS = 10_000
 
 export interface SlowPeersDeps {

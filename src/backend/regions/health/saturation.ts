@@ -20,7 +20,7 @@ export interface SaturationDeps {
  * Measures how close this server is to its two bottlenecks, the event loop and the store. It has no timer, because an
  * overloaded event loop runs timers late. Each read takes a sample if one is due, and `LiveFeeds` reads every second.
  *
- * Players can cause saturation, so it never makes a server unhealthy, and never stops a match clock.
+ * Players can cause saturation, so it never makes a server unhealthy, and never pauses all of its matches.
  */
 export class Saturation {
   readonly #deps: SaturationDeps

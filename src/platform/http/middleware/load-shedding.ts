@@ -31,7 +31,7 @@ const MAX_ACCEPT_TURNS = REQUESTS_PER_TURN - 1
  */
 const MAX_WAIT_RATIO = 1 / 2
 const MAX_LOW_PRIORITY_WAIT_RATIO = 1 / 4
-/** A download sends at most 64 KiB per event loop turn, so this limit bounds the work for files of any size. */
+/** A download sends at most 64 KiB per event loop turn, however large its file is. */
 export const MAX_DOWNLOADS_UNDER_LOAD = 16
 /** Browsers do not retry a rejected script, so a download may wait for half of a typical proxy's timeout. */
 export const MAX_DOWNLOAD_WAIT_MS = 30_000
@@ -105,7 +105,7 @@ export class LoadShedder {
   async admitMove(
     locals: RequestLocals,
     isDisconnected: () => boolean,
-    { skipsBacklog = true } = {},
+    { skipsBacklog }: { readonly skipsBacklog: boolean },
   ): Promise<void> {
     const queue = skipsBacklog ? this.#highPriorityQueue : this.#queue
     if (queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
@@ -217,7 +217,7 @@ export class LoadShedder {
         this.#startBatch(this.#highPriorityQueue)
         // Several listeners can add requests much faster than one.
         if (this.#newConnections > 1) this.#startBatch(this.#queue)
-        // A browser opens several connections for one page, whose files must not wait for all of them.
+        // Otherwise, a steady stream of new connections would keep a page's files waiting.
         this.#startDownloads(true)
         this.#newConnections = 0
         await this.#nextTurn()

@@ -9,9 +9,9 @@ function setUp(maxWaitMs = Infinity) {
   const { runtime, advance } = manualRuntime()
   const windows = new TransferWindows(runtime, { maxBytes: WINDOW_BYTES, maxWaitMs })
   const started: string[] = []
-  const run = (owner: string, name: string, { timeoutMs = 5_000, isPatient = false } = {}) =>
+  const run = (key: string, name: string, timeoutMs = 5_000) =>
     windows.run(
-      { owner, isPatient },
+      key,
       () => WINDOW_BYTES / 2,
       runtime.deadline(timeoutMs),
       () => {
@@ -37,7 +37,7 @@ it("[LOAD-1917] keeps one sender's burst waiting in order, while other senders' 
 it('never sends a call whose deadline passes while it waits', async () => {
   const { advance, started, run } = setUp()
   for (const name of ['a1', 'a2']) void run('a', name)
-  const outcome = run('a', 'late', { timeoutMs: CALL_MS / 2 }).catch((error: unknown) => error)
+  const outcome = run('a', 'late', CALL_MS / 2).catch((error: unknown) => error)
   void run('a', 'a3')
 
   await advance(2 * CALL_MS)
@@ -54,12 +54,4 @@ it('[LOAD-1917] rejects a call that has waited for too long', async () => {
   await advance(3 * CALL_MS)
   expect(await outcomes.at(-1)).toMatchObject({ code: 'overloaded' })
   expect(started).toEqual(['a1', 'a2', 'a3', 'a4'])
-})
-
-it('[LOAD-2302] lets a patient call wait until its deadline', async () => {
-  const { advance, started, run } = setUp(CALL_MS / 2)
-  for (const name of ['a1', 'a2', 'a3', 'a4', 'a5']) void run('a', name, { isPatient: true })
-
-  await advance(2 * CALL_MS)
-  expect(started).toHaveLength(5)
 })

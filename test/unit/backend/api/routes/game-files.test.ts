@@ -180,7 +180,8 @@ describe.each(['moves', 'other requests'])('a server with a backlog of %s', (bac
     const admit = backlog === 'moves' ? 'admitMove' : 'admit'
     const load = new AbortController()
     const senders = Array.from({ length: 100 }, async () => {
-      while (!load.signal.aborted) await loadShedder[admit]({} as RequestLocals, () => false)
+      while (!load.signal.aborted)
+        await loadShedder[admit]({} as RequestLocals, () => false, { skipsBacklog: true })
     })
     const { status } = await get(app, path)
     load.abort()

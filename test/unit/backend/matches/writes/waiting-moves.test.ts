@@ -49,6 +49,7 @@ async function startMatch() {
   function delayWrites(waitMs: number): void {
     faults.store.compareAndSet = async (table, key, expected, row, deadline) => {
       await runtime.sleep(waitMs)
+      deadline.queuedMs += waitMs
       const data = row.dataWhenSent?.() ?? row.data
       return memory.compareAndSet(table, key, expected, { ...row, data }, deadline)
     }
@@ -90,6 +91,23 @@ describe('the pause for a move that waits', () => {
     await advance(2_000)
 
     expect(await storedPauseMs()).toBe(3_000)
+  })
+
+  it("[LOAD-2301] does not apply to a move that waits for its sender's earlier commit", async () => {
+    const { send, advance, faults, memory, runtime, storedPauseMs } = await startMatch()
+    faults.store.compareAndSet = (table, key, expected, row, deadline) => {
+      const data = row.dataWhenSent?.() ?? row.data
+      return runtime
+        .sleep(1_600)
+        .then(() => memory.compareAndSet(table, key, expected, { ...row, data }, deadline))
+    }
+    send('ann', 'play')
+    await advance(10)
+    const second = send('ann', 'play')
+    await advance(4_000)
+
+    expect(second()).toMatchObject({ stateVersion: 3 })
+    expect(await storedPauseMs()).toBe(0)
   })
 
   it('[LOAD-2301] does not apply to a move that cancels the timer', async () => {
@@ -159,6 +177,13 @@ describe('a player who is not in a match that the server has in memory', () => {
     expect([isKnown('ann'), isKnown('mallory')]).toEqual([true, false])
   })
 
+  it('[LOAD-2304] does not become one by opening a lobby', async () => {
+    const { regional, lobby } = await startMatch()
+    const { matchId } = await lobby('mallory')
+
+    expect(regional.appDeps.matches.isKnownMember(matchId, 'mallory')).toBe(false)
+  })
+
   it('[LOAD-2304] is checked without the priority of a move', async () => {
     const { send, advance, faults, memory } = await startMatch()
     const priorities = new Set<Priority | undefined>()
@@ -173,21 +198,33 @@ describe('a player who is not in a match that the server has in memory', () => {
   })
 })
 
-it('[LOAD-2301] a player cannot make their own move wait for a second behind their other changes', async () => {
-  const { runtime, advance } = manualRuntime()
-  const budgets = new ByteBudgets(runtime, () => {})
-  const bytes = () => WINDOWS.change.maxBytes
-  const write = (operation: 'change' | 'move', call: () => Promise<void>) =>
-    budgets
-      .open({ userId: 'mallory', address: undefined, hasReserve: false })
-      .admit(operation)
-      .transfer({ call, expectedBytes: bytes, actualBytes: bytes }, runtime.deadline(60_000))
-      .catch(() => {})
+describe('a player who has filled their own window with other changes', () => {
+  function fillWindow() {
+    const { runtime, advance } = manualRuntime()
+    const budgets = new ByteBudgets(runtime, () => {})
+    const bytes = () => WINDOWS.change.maxBytes
+    const write = (operation: 'change' | 'move', call: () => Promise<void>) =>
+      budgets
+        .open({ userId: 'mallory', address: undefined, hasReserve: false })
+        .admit(operation)
+        .transfer({ call, expectedBytes: bytes, actualBytes: bytes }, runtime.deadline(60_000))
 
-  for (let count = 0; count < 4; count++) void write('change', () => runtime.sleep(450))
-  const sendMove = jest.fn(async () => {})
-  void write('move', sendMove)
-  await advance(999)
+    void write('change', () => runtime.sleep(1_000))
+    return { write, advance }
+  }
 
-  expect(sendMove).toHaveBeenCalled()
+  it('[LOAD-2301] cannot make their only move wait', () => {
+    const send = jest.fn(async () => {})
+    void fillWindow().write('move', send)
+
+    expect(send).toHaveBeenCalled()
+  })
+
+  it('[LOAD-2301] cannot store a second move that has waited for a second', async () => {
+    const { write, advance } = fillWindow()
+    const outcome = write('change', async () => {}).catch((error: unknown) => error)
+    await advance(1_000)
+
+    expect(await outcome).toBeInstanceOf(OverloadedError)
+  })
 })

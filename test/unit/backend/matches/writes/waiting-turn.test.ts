@@ -96,6 +96,22 @@ describe('a move that waits', () => {
     expect((await stored()).leftMs).toEqual({ ann: 13_000, bob: 12_000 })
   })
 
+  it('[LOAD-2300] is not charged to the opponent if it changes `turn`, but an earlier deadline keeps the timer', async () => {
+    const withFixedTimer: Rules<Chess>['reduce'] = (stored, event, context) => {
+      const { state, timerAtMs } = reduce(stored, event, context) as { state: Chess; timerAtMs: number }
+      return { state, turn: [state.turn], ...(event.type === 'start' && { timerAtMs }) }
+    }
+    const { send, advance, stored } = await startChess({
+      rules: directRules({ reduce: withFixedTimer, view: () => null }),
+    })
+    send('ann', 'move', 10_000)
+    await advance(13_000)
+    send('bob', 'move')
+    await advance(100)
+
+    expect((await stored()).leftMs).toEqual({ ann: CLOCK_MS, bob: 12_000 })
+  })
+
   it('[LOAD-1744] leaves the opponent a whole turn after the timer that it missed', async () => {
     const { send, advance, stored } = await startChess()
     await advance(CLOCK_MS + 100)
@@ -110,7 +126,9 @@ describe('a move that waits', () => {
   it('[LOAD-2300] stops the clock only for its wait if the time jumps meanwhile', async () => {
     const { match, runtime, advance, setClock } = await startChess()
     const row = await match.get()
-    const request = new QueuedRequest(CATCH_UP, undefined, runtime.deadline(60_000), runtime)
+    const change = { ...CATCH_UP, admit: () => runtime.sleep(3_000) }
+    const request = new QueuedRequest(change, undefined, runtime.deadline(60_000), runtime)
+    void request.waitForAdmission()
     await advance(3_000)
     setClock(24 * 3_600_000)
 
@@ -149,6 +167,7 @@ describe('the clock keeps running', () => {
     // Each write waits for 1.5 seconds, as it would in the store limit.
     faults.store.compareAndSet = async (table, key, expected, row, deadline) => {
       await runtime.sleep(1_500)
+      deadline.queuedMs += 1_500
       return memory.compareAndSet(
         table,
         key,

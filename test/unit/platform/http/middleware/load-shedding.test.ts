@@ -35,7 +35,7 @@ function createServer(turnMs = 1) {
       (_req, res) => void downloads.push(res),
     )
     routes.get('/high', (_req, res) =>
-      shedder.admitMove(res.locals, () => false).then(() => res.json(started.length)),
+      shedder.admitMove(res.locals, () => false, { skipsBacklog: true }).then(() => res.json(started.length)),
     )
     routes.use((req, res, next) => {
       res.locals.isForwarded = req.path === '/forwarded'
