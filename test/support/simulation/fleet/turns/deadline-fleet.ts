@@ -66,6 +66,12 @@ interface Turn {
   firstMoveAtMs?: number
 }
 
+/** The time from sending a statement to the store until its response. */
+interface Statement {
+  readonly sentAtMs: number
+  endedAtMs: number
+}
+
 /** The plan of a run in which players move at the last moment, and one of these delays hits each deadline. */
 export function deadlinePlan(...delays: Delay[]): Partial<FleetPlan> {
   return { ...turnsPlan(), delays, skewMs: 0 }
@@ -95,6 +101,8 @@ export class DeadlineFleet {
   readonly #turns = new Map<string, Turn>()
   /** The write that committed each row, keyed by match ID and version. */
   readonly #writes = new Map<string, { readonly server: string; readonly sentAtMs: number }>()
+  /** Keyed by server and match ID, in the order in which they were sent. */
+  readonly #statements = new Map<string, Statement[]>()
   readonly #delayedMatchIds = new Set<string>()
   #isStoreSlow = false
   #storeFreeAtMs = 0
@@ -105,7 +113,7 @@ export class DeadlineFleet {
       ...sabotage,
       http: (http, server) =>
         observeMoves(sabotage.http?.(http, server) ?? http, (move) => this.#moveRead(server, move)),
-      matches: (store, server) => this.#observeWrites(sabotage.matches?.(store, server) ?? store, server),
+      matches: (store, server) => this.#observeStore(sabotage.matches?.(store, server) ?? store, server),
     }
     this.#world = world
     this.#delays = delays
@@ -217,21 +225,42 @@ export class DeadlineFleet {
     }
   }
 
-  #observeWrites(store: MatchStore, { name, runtime }: SabotagedServer): MatchStore {
-    return withMethods(store, {
-      compareAndSet: async (table, key, expected, row, deadline) => {
-        const sentAtMs = this.#world.trueMs
-        if (table === 'matches' && this.#isStoreSlow) {
-          this.#storeFreeAtMs = Math.max(this.#storeFreeAtMs, sentAtMs) + row.data.length / SLOW_BYTES_PER_MS
-          await runtime.sleep(this.#until(this.#storeFreeAtMs))
-        }
+  #observeStore(store: MatchStore, { name, runtime }: SabotagedServer): MatchStore {
+    const record = <T>(key: string, send: () => Promise<T>) => {
+      const statement = { sentAtMs: this.#world.trueMs, endedAtMs: Infinity }
+      this.#statements.set(`${name} ${key}`, [...(this.#statements.get(`${name} ${key}`) ?? []), statement])
+      return send().finally(() => (statement.endedAtMs = this.#world.trueMs))
+    }
 
-        const isApplied = await store.compareAndSet(table, key, expected, row, deadline)
-        if (isApplied && table === 'matches')
-          this.#writes.set(`${key} ${row.version}`, { server: name, sentAtMs })
-        return isApplied
-      },
+    const write: MatchStore['compareAndSet'] = async (table, key, expected, row, deadline) => {
+      const sentAtMs = this.#world.trueMs
+      if (table === 'matches' && this.#isStoreSlow) {
+        this.#storeFreeAtMs = Math.max(this.#storeFreeAtMs, sentAtMs) + row.data.length / SLOW_BYTES_PER_MS
+        await runtime.sleep(this.#until(this.#storeFreeAtMs))
+      }
+
+      const isApplied = await store.compareAndSet(table, key, expected, row, deadline)
+      if (isApplied && table === 'matches')
+        this.#writes.set(`${key} ${row.version}`, { server: name, sentAtMs })
+      return isApplied
+    }
+
+    return withMethods(store, {
+      read: (...args) => record(args[1], () => store.read(...args)),
+      compareAndSet: (...args) => record(args[1], () => write(...args)),
     })
+  }
+
+  /** Returns for how much of the interval the server had a statement about the match in the store. */
+  #timeInStoreMs(server: string, matchId: string, fromMs: number, toMs: number): number {
+    let totalMs = 0
+    let countedUntilMs = fromMs
+    for (const { sentAtMs, endedAtMs } of this.#statements.get(`${server} ${matchId}`) ?? []) {
+      const endMs = Math.min(endedAtMs, toMs)
+      totalMs += Math.max(0, endMs - Math.max(sentAtMs, countedUntilMs))
+      countedUntilMs = Math.max(countedUntilMs, endMs)
+    }
+    return totalMs
   }
 
   *#check(turn: Turn): Iterable<Violation<FleetRule>> {
@@ -259,7 +288,10 @@ export class DeadlineFleet {
     const detail = describe({ waitedMs, pausedMs })
     if (pausedMs > (waitedMs + CLOCK_ERROR_MS < MIN_PAUSE_MS ? 0 : waitedMs + CLOCK_ERROR_MS))
       yield { rule: 'a match was paused for longer than its move waited', detail }
-    if (isMove && next.deadlineMs - write.sentAtMs < TURN_MS - MIN_PAUSE_MS - CLOCK_ERROR_MS)
+
+    // The time in the store is part of a turn, including that of a read or an earlier write that the move waited for.
+    const inStoreMs = this.#timeInStoreMs(write.server, matchId, write.sentAtMs - waitedMs, write.sentAtMs)
+    if (isMove && next.deadlineMs - write.sentAtMs + inStoreMs < TURN_MS - MIN_PAUSE_MS - CLOCK_ERROR_MS)
       yield { rule: "a move's wait shortened the next turn", detail }
   }
 
