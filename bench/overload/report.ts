@@ -110,7 +110,7 @@ export function check(
     row('CPU allowed under the limit', (run) => 100 * run.cpuShares.limit, '%'),
     row('CPU used under the limit', (run) => 100 * run.cpuShares.during, '%'),
     row('CPU needed after the recovery', (run) => 100 * run.cpuShares.after, '%'),
-    row('True overload', (run) => trueOverload(run.cpuShares)),
+    row('True overload', (run) => trueOverload(series.setup, run.cpuShares)),
     row('Generator CPU', (run) => 100 * run.generator.cpuShare, '%'),
     row('Generator lag, p99', (run) => run.generator.p99LagMs, ' ms'),
     row('Generator lag, longest', (run) => run.generator.maxLagMs, ' ms'),
@@ -129,7 +129,9 @@ function maxMedianOfLostTurns(setup: Setup, overload: number): number | undefine
  * needs 13.4% and gets 3.4%, so the true overload is 3.9.
  * The need is the one after the recovery, because the sessions' keep-alives have not begun before the limit.
  */
-function trueOverload({ idle, after, limit }: CpuShares): number {
+function trueOverload(setup: Setup, { idle, after, limit }: CpuShares): number {
+  // Cassandra's idle cost is not fixed. It can serve players with less CPU time than it uses without them.
+  if (setup === 'cassandra') return after / limit
   return (after - idle) / Math.max(0, limit - idle)
 }
 

@@ -79,5 +79,6 @@ describe('the report of the overload benchmark', () => {
 
   it('[LOAD-2381] counts the keep-alives, and leaves out the idle cost, in the true overload', () => {
     expect(formatChecks(checksOf(seriesOf('embedded', 2.5, [{}])))).toContain('| True overload | 4 |')
+    expect(formatChecks(checksOf(seriesOf('cassandra', 2.5, [{}])))).toContain('| True overload | 3 |')
   })
 })
