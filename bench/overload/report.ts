@@ -110,7 +110,7 @@ export function check(
     row('CPU allowed under the limit', (run) => 100 * run.cpuShares.limit, '%'),
     row('CPU used under the limit', (run) => 100 * run.cpuShares.during, '%'),
     row('CPU needed after the recovery', (run) => 100 * run.cpuShares.after, '%'),
-    row('True overload', (run) => trueOverload(series.setup, run.cpuShares)),
+    row('True overload', (run) => trueOverload(setup, run.cpuShares)),
     row('Generator CPU', (run) => 100 * run.generator.cpuShare, '%'),
     row('Generator lag, p99', (run) => run.generator.p99LagMs, ' ms'),
     row('Generator lag, longest', (run) => run.generator.maxLagMs, ' ms'),

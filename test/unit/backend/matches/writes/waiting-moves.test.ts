@@ -29,7 +29,11 @@ async function startMatch() {
   await match.start('ann')
 
   /** Returns a function that reads the move's outcome. A move with the priority `move` is its sender's only one. */
-  function send(userId: string, move: Move, { priority = 'move' as Priority, shedderMs = 0 } = {}) {
+  function send(
+    userId: string,
+    move: Move,
+    { priority = 'move', shedderMs = 0 }: { priority?: Priority; shedderMs?: number } = {},
+  ) {
     let outcome: unknown = 'pending'
     regional.appDeps.matches
       .move(
