@@ -121,6 +121,8 @@ export class MatchClient {
       const request = { method: 'PUT', path: `/game/matches/${matchId}/state`, body } as const
       const response = await this.send(request, [...expected, ...RETRYABLE_CODES])
       const { code, match } = response
+      // A guest who has left the match may no longer see its state, and has nothing to retry with.
+      if (code === 'version_conflict' && !response.state && this.#hasLeft(matchId)) return response
       if (code === 'version_conflict') state = response.state ?? []
       else if (RETRYABLE_CODES.includes(code)) {
         history.count('update resent')
@@ -231,11 +233,14 @@ export class MatchClient {
 
   /** A guest's token says who sent a request, so a late one is rejected if its sender has left the match. */
   #isForbiddenAfterLeaving(path: string, code: string): boolean {
-    const { world, history } = this.#run
-    if (!world.plan.hasGuests || code !== 'forbidden') return false
+    if (!this.#run.world.plan.hasGuests || code !== 'forbidden') return false
 
     const [, matchId = ''] = /^\/game\/matches\/([^/]+)/.exec(path) ?? []
-    const { members = [] } = history.matches.get(matchId) ?? {}
+    return this.#hasLeft(matchId)
+  }
+
+  #hasLeft(matchId: string): boolean {
+    const { members = [] } = this.#run.history.matches.get(matchId) ?? {}
     return members.some(({ userId, departure }) => userId === this.simProcess.name && departure)
   }
 }
