@@ -510,7 +510,7 @@ export function limits(): string {
       `- **Moves and other changes use a reserve first.** Each account and each connected guest has ${byteRate(RESERVE_KIB)}.`,
       "- **A connected player's log usually costs only its entries** while the match is running. A page with `has_more: false` also costs the match's row.",
     ].join('\n'),
-    'Many guests at one address, such as a school, reach these limits in three situations. The clients retry, so the guests only wait. Players with accounts do not share a budget.',
+    'Many guests at one address, such as a school, reach these limits in three situations. The clients retry, so the guests only wait. The times come from a simulation. Players with accounts do not share a budget.',
     table(
       ['Situation', 'Wait'],
       [

@@ -38,7 +38,7 @@ export function hasPassedDeadline(deps: CatchUpDeps, match: Match, atMs: number)
  * Otherwise, a player could cut off an opponent's last move with any request.
  *
  * The timer also waits for a member's server that is slow, which may not have read the move yet, or may have crashed.
- * Nobody knows for how long, so the caller must check again after the returned time.
+ * The length of that wait is unknown, so the caller must check again after the returned time.
  */
 export function remainingGraceMs({ runId, clock, peers, runtime }: CatchUpDeps, match: Match): number {
   if (!isRunningWithRules(match)) return 0

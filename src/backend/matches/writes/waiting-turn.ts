@@ -2,8 +2,8 @@
 // window and for the store limit. The rules get its arrival time, so the wait costs Ann nothing. But they also start
 // Bob's turn of 15 seconds at 2 s, and he cannot see her move before it is stored. He would have only 5 seconds left.
 //
-// The wait therefore belongs to nobody. The match's clock stands still from the event that starts a turn until its
-// write is sent. Rules need not say whose turn it is, so any event that sets a new timer counts as starting one.
+// The match's clock therefore stands still from the event that starts a turn until its write is sent. Rules need not
+// say whose turn it is, so any event that sets a new timer counts as starting one.
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { isRunningWithRules, type Match } from '../match.ts'
 import type { MatchClock } from '../rules/match-clock.ts'
@@ -23,7 +23,7 @@ export function startsTurn(before: Match, after: Match): boolean {
   if (!isRunningWithRules(before) || !isRunningWithRules(after) || after.isAsync) return false
   if (after.timerAtMs === undefined || after.presenceEventCount !== before.presenceEventCount) return false
 
-  return after.timerAtMs !== before.timerAtMs || String(after.turn) !== String(before.turn)
+  return after.timerAtMs !== before.timerAtMs || JSON.stringify(after.turn) !== JSON.stringify(before.turn)
 }
 
 /** Stops the clock until now, if the request that started a turn has had to wait for long because of load. */
