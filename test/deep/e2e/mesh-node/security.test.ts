@@ -89,12 +89,16 @@ describe('a cluster with a secret', () => {
   })
 
   it('[TLS-1] rejects plaintext, certificates and other clusters, and reports the reason', async () => {
-    const stranger = await mesh.node('stranger', await freePorts(1), seed.address)
-    for (const flags of [certificates('one'), [...right, '--cluster=other']])
+    const attempts = { tls_failed: certificates('one'), wrong_cluster: [...right, '--cluster=other'] }
+    for (const [reason, flags] of Object.entries(attempts)) {
       expect(await seed.cli('members', ...flags)).toMatchObject({ status: 1, stdout: '' })
-
-    for (const reason of ['not_tls', 'tls_failed', 'wrong_cluster'])
       await waitForLog(seed, `rejected a connection: ${reason}`)
+    }
+
+    // A node reports only one rejection for each address in a turn of its event loop. The stranger keeps retrying from
+    // the same address as the commands, so it starts last.
+    const stranger = await mesh.node('stranger', await freePorts(1), seed.address)
+    await waitForLog(seed, 'rejected a connection: not_tls')
     await waitForLog(stranger, 'no seed node has responded yet')
     stranger.signal('SIGKILL')
     expect((await stranger.finished).stdout).toBe('')
