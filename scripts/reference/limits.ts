@@ -6,8 +6,8 @@ import {
 } from '../../src/backend/api/middleware/middleware.ts'
 import { READ_COST } from '../../src/backend/api/routes/spectators.ts'
 import { ASYNC_COST, JOIN_COST } from '../../src/backend/api/routes/tickets.ts'
-import { ACCOUNT_KIB, ADDRESS_KIB, RESERVE_KIB } from '../../src/backend/auth/byte-budgets.ts'
-import * as rates from '../../src/backend/auth/rate-limiter.ts'
+import { ACCOUNT_KIB, ADDRESS_KIB, RESERVE_KIB } from '../../src/backend/admission/byte-budgets.ts'
+import * as rates from '../../src/backend/admission/rate-limiter.ts'
 import { TTL_SECONDS as GUEST_TOKEN_SECONDS } from '../../src/backend/auth/guest-tokens.ts'
 import { MAX_TOKEN_LENGTH } from '../../src/backend/auth/player-tokens.ts'
 import { MAX_TOKENS } from '../../src/backend/auth/token-list.ts'
@@ -63,10 +63,7 @@ import { MAX_QUEUED_WRITES } from '../../src/client/match.ts'
 import { MAX_HEADERS } from '../../src/platform/http/headers.ts'
 import { DEFAULT_SERVER_LIMITS } from '../../src/platform/http/listen.ts'
 import { MAX_BODY_DEPTH } from '../../src/platform/http/middleware/body.ts'
-import {
-  MAX_DOWNLOAD_WAIT_MS,
-  MAX_DOWNLOADS_UNDER_LOAD,
-} from '../../src/platform/http/middleware/load-shedding.ts'
+import { MAX_DOWNLOAD_WAIT_MS, MAX_DOWNLOADS_UNDER_LOAD } from '../../src/backend/admission/load-shedder.ts'
 import { MAX_QUERY_PARAMETERS } from '../../src/platform/http/middleware/request-checks.ts'
 import { isProblemCode, type ProblemCode, problemKind } from '../../src/platform/http/problems.ts'
 import { BYTES_PER_BODY_PIECE, FREE_BODY_PIECES } from '../../src/platform/http/request-limits.ts'

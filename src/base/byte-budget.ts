@@ -16,7 +16,7 @@ export interface Transfer<T> {
 /** A `move` is a player's only move in flight. Any other move is a `change`. */
 export type BudgetOperation = 'read' | 'change' | 'move'
 
-/** Pays for one request of a player, by size. `backend/auth/byte-budgets.ts` explains the rules. */
+/** Pays for one request of a player, by size. `backend/admission/byte-budgets.ts` explains the rules. */
 export interface ByteBudget {
   /** Names the account, or the address of a guest. */
   readonly owner: string

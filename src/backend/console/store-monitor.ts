@@ -1,7 +1,7 @@
 import { type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { OpenedStore } from '../storage/opened-store.ts'
-import type { StoreLimit } from '../storage/store-limit.ts'
+import type { StoreLimit } from '../admission/store-limit.ts'
 import type { StoreHealth } from './state.ts'
 
 const CHECK_TIMEOUT_MS = 2_000

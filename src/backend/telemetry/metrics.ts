@@ -8,7 +8,7 @@ import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
 import type { ServerHealth } from '../regions/health/server-health.ts'
 import type { RegionEvents } from '../regions/ports.ts'
 import type { SessionEvents, StoreEvents } from '../sessions/ports.ts'
-import type { StoreLimit } from '../storage/store-limit.ts'
+import type { StoreLimit } from '../admission/store-limit.ts'
 import { createMatchMetrics } from './match-metrics.ts'
 
 const BUCKETS_SECONDS = [...LATENCY_BUCKETS_SECONDS, 10]

@@ -1,6 +1,6 @@
 import { isLoopback } from '../../platform/config/parsers.ts'
 import { Access } from '../auth/access.ts'
-import { RateLimiter } from '../auth/rate-limiter.ts'
+import { RateLimiter } from '../admission/rate-limiter.ts'
 import type { ComposeDeps } from './deps.ts'
 
 export type AuthFeature = ReturnType<typeof composeAuth>

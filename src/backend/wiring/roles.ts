@@ -3,7 +3,7 @@ import type { GameRegionsView } from '../schemas/player.ts'
 import type { RegionalConfig } from '../config/server-config.ts'
 import { Forwarder } from '../forwarding/forwarder.ts'
 import { RegionHeartbeat } from '../forwarding/region-heartbeat.ts'
-import { Admission } from '../regions/dispatch/admission.ts'
+import { RegionCapacity } from '../regions/dispatch/region-capacity.ts'
 import { Breakers } from '../regions/dispatch/breakers.ts'
 import type { KnownServers } from '../regions/discovery/known-servers.ts'
 import type { OpenMesh } from '../regions/discovery/mesh-port.ts'
@@ -95,7 +95,7 @@ function composeRegional(
 ): RoleFeature {
   const { config, client, credentials, runtime, log } = deps
   const { region, capacity, mainServerUrl } = config
-  const admission = new Admission({ region, capacity, sessions, activeCount, servers })
+  const regionCapacity = new RegionCapacity({ region, capacity, sessions, activeCount, servers })
   let baseUrl = config.publicUrl
   const detectBaseUrl = async () => (baseUrl ??= await deps.detectPublicUrl(mainServerUrl))
   const describe = async () => {
@@ -106,10 +106,10 @@ function composeRegional(
     starts: {
       async start(request, forwarded, context, checkLoad) {
         await checkLoad()
-        return { kind: 'session', result: await admission.start(request, forwarded, context) }
+        return { kind: 'session', result: await regionCapacity.start(request, forwarded, context) }
       },
     },
-    chooseRegion: relocateOnRegional(admission, servers, regionHealth, region),
+    chooseRegion: relocateOnRegional(regionCapacity, servers, regionHealth, region),
     routingHints: { server_region: region },
     baseUrl: () => baseUrl,
     // Detect the URL before opening the mesh, so that mesh peers and the main server get the same URL.

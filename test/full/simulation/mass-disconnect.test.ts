@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Rules } from '#src/backend/index.ts'
-import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { StoreLimit } from '#src/backend/admission/store-limit.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import type { Deadline } from '#src/base/runtime-port.ts'
 import { createCluster } from '#support/backend/match-cluster.ts'

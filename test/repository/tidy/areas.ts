@@ -12,11 +12,14 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/mesh-node/', 3],
   // Every domain's store port can throw these errors.
   ['src/backend/storage/errors.ts', 3.9],
+  // Every domain can read the server's load.
+  ['src/backend/admission/server-load.ts', 3.9],
   ['src/backend/sessions/', 4],
   ['src/backend/players/', 4.1],
   ['src/backend/regions/', 4.1],
   ['src/backend/matches/', 4.15],
   ['src/backend/matchmaking/', 4.17],
+  ['src/backend/admission/', 4.25],
   ['src/backend/auth/', 4.25],
   ['src/backend/schemas/', 4.2],
   ['src/backend/storage/', 4.2],

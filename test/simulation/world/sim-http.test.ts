@@ -14,7 +14,7 @@ import { Tally, Trace } from '#src/lab/simulator/world/trace.ts'
 import { createExpressApp, createRouter, notFound } from '#src/platform/http/express.ts'
 import { jsonBody } from '#src/platform/http/middleware/body.ts'
 import { errorHandler } from '#src/platform/http/middleware/error-handler.ts'
-import { LoadShedder } from '#src/platform/http/middleware/load-shedding.ts'
+import { LoadShedder } from '#src/backend/admission/load-shedder.ts'
 import { requestContext } from '#src/platform/http/middleware/request-context.ts'
 
 const ORIGIN = 'http://server:8080'

@@ -1,4 +1,4 @@
-import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { RateLimiter } from '#src/backend/admission/rate-limiter.ts'
 import { Feed } from '#src/backend/live/feed.ts'
 import { PlayerFeed } from '#src/backend/live/player-feed.ts'
 import type { FeedQuery } from '#src/backend/live/protocol.ts'

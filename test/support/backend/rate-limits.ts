@@ -1,4 +1,4 @@
-import { PLAYER_REQUESTS, type RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { PLAYER_REQUESTS, type RateLimiter } from '#src/backend/admission/rate-limiter.ts'
 import type { Caller } from '#src/platform/http/callers.ts'
 
 export function tryCharge(limiter: RateLimiter, caller: Caller, units: number): boolean {

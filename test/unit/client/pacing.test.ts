@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
-import { parsingCost, PLAYER_REQUESTS, readingCost } from '#src/backend/auth/rate-limiter.ts'
+import { parsingCost, PLAYER_REQUESTS, readingCost } from '#src/backend/admission/rate-limiter.ts'
 import { TokenBuckets } from '#src/base/token-buckets.ts'
 import { MAX_BEST_PLAYERS } from '#src/backend/players/player.ts'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'

@@ -4,7 +4,7 @@ import { sendJson } from '../../../platform/http/express.ts'
 import type { RequestLocals } from '../../../platform/http/locals.ts'
 import { authorize } from '../../../platform/http/middleware/auth.ts'
 import { handleError } from '../../../platform/http/middleware/error-handler.ts'
-import { hasDisconnected, type LoadShedder } from '../../../platform/http/middleware/load-shedding.ts'
+import { hasDisconnected, type LoadShedder } from '../../admission/load-shedder.ts'
 import { openContext, type RequestContextDeps } from '../../../platform/http/middleware/request-context.ts'
 import {
   CLIENT_CLOSED_REQUEST,
@@ -19,8 +19,8 @@ import { matchParams, moveMessage, moveRequest } from '../../schemas/match-reque
 import { type MatchViewer, memberMatchView } from '../../schemas/match-views.ts'
 import { memberId, parseBody } from '../validation/match-request.ts'
 import { problemDetails } from '../middleware/middleware.ts'
-import { MoveGate, type MovePriority } from './move-gate.ts'
-import type { PendingMoves } from './pending-moves.ts'
+import { MoveGate, type MovePriority } from '../../admission/move-gate.ts'
+import type { PendingMoves } from '../../admission/pending-moves.ts'
 import { validate } from '../validation/validate.ts'
 
 export const MOVE_ROLES = ['player', 'operator'] as const

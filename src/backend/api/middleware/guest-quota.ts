@@ -1,6 +1,6 @@
 import type { Request } from 'express'
 import type { Caller } from '../../../platform/http/callers.ts'
-import type { RateLimiter, StoredKind } from '../../auth/rate-limiter.ts'
+import type { RateLimiter, StoredKind } from '../../admission/rate-limiter.ts'
 
 /** Counts what one request stores against the limits on guests, at most once. */
 export function guestQuota(limiter: RateLimiter, kind: StoredKind, caller: Caller, req: Request) {

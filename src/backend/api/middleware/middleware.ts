@@ -10,11 +10,11 @@ import {
 } from '../../../platform/http/middleware/auth.ts'
 import { jsonBody, jsonBytes } from '../../../platform/http/middleware/body.ts'
 import type { ExtendProblem } from '../../../platform/http/middleware/error-handler.ts'
-import type { LoadShedder } from '../../../platform/http/middleware/load-shedding.ts'
+import type { LoadShedder } from '../../admission/load-shedder.ts'
 import type { AllowedHosts } from '../../../platform/http/origins.ts'
 import { MAX_DETAIL_LENGTH, RequestRejectedError } from '../../../platform/http/problems.ts'
 import { isUpgrade } from '../../../platform/http/sockets.ts'
-import { parsingCost, type RateLimiter } from '../../auth/rate-limiter.ts'
+import { parsingCost, type RateLimiter } from '../../admission/rate-limiter.ts'
 import { MatchRejectedError } from '../../matches/errors.ts'
 import { MAX_STATE_BYTES } from '../../matches/match-config.ts'
 import { TicketRejectedError } from '../../matchmaking/errors.ts'
@@ -22,7 +22,7 @@ import { RegionNotFoundError } from '../../regions/errors.ts'
 import { type MatchViewer, stateView, ticketView } from '../../schemas/match-views.ts'
 import { MAX_LISTED_REGIONS } from '../../schemas/problem.ts'
 import { ActiveSessionExistsError } from '../../sessions/errors.ts'
-import type { Newcomers } from '../handlers/newcomers.ts'
+import type { Newcomers } from '../../admission/newcomers.ts'
 
 /** This limit is many times the size of any valid body. */
 export const MAX_BODY_BYTES = 16 * 1024

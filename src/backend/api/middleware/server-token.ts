@@ -4,7 +4,7 @@ import { TokenBuckets } from '../../../base/token-buckets.ts'
 import { unauthorized } from '../../../platform/http/callers.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 import { BEARER_PREFIX } from '../../auth/access.ts'
-import { PLAYER_REQUESTS } from '../../auth/rate-limiter.ts'
+import { PLAYER_REQUESTS } from '../../admission/rate-limiter.ts'
 import { isIssuedFor, isServerToken } from '../../matches/hosting/tokens.ts'
 
 /** Returns the request's bearer token if it has the format of a game server's `server_token`. */

@@ -5,7 +5,7 @@ import { createRouter, methodNotAllowed } from '../../../platform/http/express.t
 import type { Authenticator } from '../../../platform/http/middleware/auth.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 import { BEARER_PREFIX } from '../../auth/access.ts'
-import type { RateLimiter } from '../../auth/rate-limiter.ts'
+import type { RateLimiter } from '../../admission/rate-limiter.ts'
 import type { Guest, GuestTokens } from '../../auth/guest-tokens.ts'
 import type { guestView } from '../../schemas/guest.ts'
 import type { Middleware } from '../middleware/middleware.ts'

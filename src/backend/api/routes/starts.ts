@@ -1,7 +1,7 @@
 import type { RequestHandler, Response, Router } from 'express'
 import { isObject } from '../../../base/exact-json.ts'
 import { createRouter, methodNotAllowed } from '../../../platform/http/express.ts'
-import type { RateLimiter } from '../../auth/rate-limiter.ts'
+import type { RateLimiter } from '../../admission/rate-limiter.ts'
 import { guestQuota } from '../middleware/guest-quota.ts'
 import type { StartPort } from '../ports.ts'
 import type { Middleware } from '../middleware/middleware.ts'

@@ -6,7 +6,7 @@ import { createRouter, methodNotAllowed, sendJson } from '../../../platform/http
 import { parseJsonObject } from '../../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
-import type { RateLimiter } from '../../auth/rate-limiter.ts'
+import type { RateLimiter } from '../../admission/rate-limiter.ts'
 import type { LobbyService } from '../../matchmaking/lobby-service.ts'
 import { parseCode } from '../../matches/lobbies/codes.ts'
 import { lobbyNotFound } from '../../matches/lobbies/lobby.ts'

@@ -1,5 +1,5 @@
 import type { Session } from '../../sessions/session.ts'
-import type { Admission } from '../dispatch/admission.ts'
+import type { RegionCapacity } from '../dispatch/region-capacity.ts'
 import type { RegionHealth } from './region-health.ts'
 import { place, type RankedServer } from '../placement/place.ts'
 import type { Placer } from '../placement/placer.ts'
@@ -51,23 +51,23 @@ export function relocateOnMain(placer: Placer, regions: Regions, localRegion: st
  * server's region.
  */
 export function relocateOnRegional(
-  admission: Pick<Admission, 'isLimited' | 'tryReserve'>,
+  capacity: Pick<RegionCapacity, 'isLimited' | 'tryReserve'>,
   servers: { list(): readonly RegionInstance[] },
   regions: Regions,
   localRegion: string,
 ): Relocate {
   return ({ region }, nearest) => {
     const { drained } = regions
-    const mayUseLocal = !drained.includes(localRegion) && !(admission.isLimited && drained.includes(region))
+    const mayUseLocal = !drained.includes(localRegion) && !(capacity.isLimited && drained.includes(region))
     const { ranked } = place(servers.list(), PLACEMENT_POLICIES.first, { turn: 0 }, new RecentStarts())
     const unlimited = ranked.filter(isUnlimited)
     for (const name of nearest) {
       if (name === region || drained.includes(name)) continue
-      if (name === localRegion ? mayUseLocal && admission.tryReserve() : findServer(unlimited, name, regions))
+      if (name === localRegion ? mayUseLocal && capacity.tryReserve() : findServer(unlimited, name, regions))
         return name
     }
     if (!mayUseLocal) return undefined
-    if (admission.tryReserve()) return localRegion
+    if (capacity.tryReserve()) return localRegion
     return regions
       .availableServers()
       .find(({ descriptor }) => descriptor.role === 'main' && descriptor.capacity !== 0)?.descriptor.region

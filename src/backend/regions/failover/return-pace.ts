@@ -5,7 +5,7 @@ const FIRST_WAIT_MS = 30_000
 const MAX_WAIT_MS = 8 * 60_000
 /** The limit for each server that sends players to a region, and for each server of that region. */
 const RETURNS_PER_SECOND = 20
-/** Failback bypasses the region's admission control, so it leaves a margin. */
+/** Failback bypasses `RegionCapacity`, so it leaves a margin. */
 const MAX_CAPACITY_SHARE = 0.9
 /** Failback fills a region's free slots over this period, because the region's session count is several seconds old. */
 const FILL_SECONDS = 60

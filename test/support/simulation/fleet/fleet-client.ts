@@ -1,4 +1,4 @@
-import { STORED } from '#src/backend/auth/rate-limiter.ts'
+import { STORED } from '#src/backend/admission/rate-limiter.ts'
 import { errorMessage } from '#src/base/errors.ts'
 import { between, type RandomStream } from '#src/base/rng.ts'
 import type { Runtime } from '#src/base/runtime-port.ts'

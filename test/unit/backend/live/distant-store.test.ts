@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
-import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { StoreLimit } from '#src/backend/admission/store-limit.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { createFeeds } from '#support/backend/feeds-fixture.ts'
 

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { RateLimiter } from '#src/backend/admission/rate-limiter.ts'
 import { MAX_SOCKETS_PER_PLAYER } from '#src/backend/live/player-sockets.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { ANONYMOUS } from '#src/platform/http/callers.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { RateLimiter } from '#src/backend/admission/rate-limiter.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { type Client, createFeeds, USER } from '#support/backend/feeds-fixture.ts'

@@ -2,7 +2,7 @@ import { describe, expect, it, jest } from '@jest/globals'
 import { MAX_MOVE_WAIT_MS } from '#src/backend/matches/writes/limits.ts'
 import type { Caller } from '#src/platform/http/callers.ts'
 import type { RequestLocals } from '#src/platform/http/locals.ts'
-import { REQUESTS_PER_TURN } from '#src/platform/http/middleware/load-shedding.ts'
+import { REQUESTS_PER_TURN } from '#src/backend/admission/load-shedder.ts'
 import { serveInMemory } from '#support/simulation/world/sim-http.ts'
 import { bearer } from '#support/backend/api-fixture.ts'
 import {

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import type { MatchStore } from '#src/backend/matches/ports.ts'
 import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
-import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { StoreLimit } from '#src/backend/admission/store-limit.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { within } from '#src/base/runtime-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { createMetrics } from '#src/backend/telemetry/metrics.ts'
-import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { StoreLimit } from '#src/backend/admission/store-limit.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { FAILURES_UNTIL_OPEN } from '#src/backend/regions/dispatch/breakers.ts'

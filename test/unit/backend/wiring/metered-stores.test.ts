@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { ByteBudgets, WINDOWS } from '#src/backend/auth/byte-budgets.ts'
+import { ByteBudgets, WINDOWS } from '#src/backend/admission/byte-budgets.ts'
 import { MAX_RULES_STATE_BYTES, MAX_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import type { MatchStore } from '#src/backend/matches/ports.ts'
 import { meterMatchStore } from '#src/backend/wiring/metered-stores.ts'

@@ -17,7 +17,7 @@ import {
 import type { PlayerStore, ScorePage } from '../../../players/player-store.ts'
 import { mapConcurrently, Call, RetryBudget } from '../connection/call.ts'
 import type { ReadLevel } from '../sessions/table-port.ts'
-import { UserQueue } from '../../user-queue.ts'
+import { UserQueue } from '../../../admission/user-queue.ts'
 import { entryFor, PlayerRanking, readRows } from './player-ranking.ts'
 import { RankingMaintenance } from './ranking-maintenance.ts'
 import { bestFirst, RankingStateCache } from './ranking-state.ts'

@@ -12,7 +12,7 @@ import {
 } from '../../../sessions/decide.ts'
 import { SessionIdTakenError } from '../../../sessions/errors.ts'
 import type { EndedSession, Session, SessionSettings } from '../../../sessions/session.ts'
-import type { UserQueue } from '../../user-queue.ts'
+import type { UserQueue } from '../../../admission/user-queue.ts'
 import type { Call } from '../connection/call.ts'
 import type { SessionDeleter } from '../deletion/session-deleter.ts'
 import type { DerivedRows } from './derived-rows.ts'

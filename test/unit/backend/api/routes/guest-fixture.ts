@@ -1,5 +1,5 @@
 import { Access } from '#src/backend/auth/access.ts'
-import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { RateLimiter } from '#src/backend/admission/rate-limiter.ts'
 import { loadConfig } from '#src/backend/config/server-config.ts'
 import { openAccess } from '#src/backend/startup/open-access.ts'
 import { Lifecycle } from '#src/base/lifecycle.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { PLAYER_REQUESTS } from '#src/backend/auth/rate-limiter.ts'
+import { PLAYER_REQUESTS } from '#src/backend/admission/rate-limiter.ts'
 import { logPageResponse, matchListResponse, matchResponse } from '#src/backend/schemas/match.ts'
 import { directRules } from '#support/direct-rules.ts'
 import { testQueues } from '#support/memory-matches.ts'

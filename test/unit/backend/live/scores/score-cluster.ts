@@ -1,4 +1,4 @@
-import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { RateLimiter } from '#src/backend/admission/rate-limiter.ts'
 import { PlayerSubscriptions } from '#src/backend/live/player-subscriptions.ts'
 import { Feed } from '#src/backend/live/feed.ts'
 import type { Watch } from '#src/backend/live/protocol.ts'

@@ -1,5 +1,5 @@
 import * as quizRules from '#support/quiz-rules.ts'
-import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { RateLimiter } from '#src/backend/admission/rate-limiter.ts'
 import { Feed } from '#src/backend/live/feed.ts'
 import { PlayerFeed } from '#src/backend/live/player-feed.ts'
 import type { MatchmakingFeature } from '#src/backend/wiring/matchmaking.ts'

@@ -1,6 +1,6 @@
 // Tests a move that waits for busy rules, for a transfer window or for an overloaded store.
 import { describe, expect, it, jest } from '@jest/globals'
-import { ByteBudgets, WINDOWS } from '#src/backend/auth/byte-budgets.ts'
+import { ByteBudgets, WINDOWS } from '#src/backend/admission/byte-budgets.ts'
 import type { Rules } from '#src/backend/index.ts'
 import type { RulesMatch } from '#src/backend/matches/match.ts'
 import { OverloadedError } from '#src/base/errors.ts'

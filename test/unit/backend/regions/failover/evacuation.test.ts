@@ -3,7 +3,7 @@ import { silentLogger } from '#src/base/logger-port.ts'
 import { withDeadline } from '#src/base/runtime-port.ts'
 import { Evacuation } from '#src/backend/regions/failover/evacuation.ts'
 import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
-import { StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { StoreLimit } from '#src/backend/admission/store-limit.ts'
 import { memorySessionStore, MemoryTables } from '#support/memory-session-store.ts'
 import { fleet } from '#support/shared-store-servers.ts'
 

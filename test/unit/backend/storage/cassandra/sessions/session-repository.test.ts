@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals'
 import { assert, OverloadedError } from '#src/base/errors.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
-import { MAX_QUEUED_CALLS_PER_USER } from '#src/backend/storage/user-queue.ts'
+import { MAX_QUEUED_CALLS_PER_USER } from '#src/backend/admission/user-queue.ts'
 import { createRepository, DEADLINE_MS } from './repository-fixture.ts'
 
 const LONG_MS = 120_000

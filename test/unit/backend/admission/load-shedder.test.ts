@@ -8,9 +8,9 @@ import {
   MAX_DOWNLOADS_UNDER_LOAD,
   MAX_QUEUE_LENGTH,
   MAX_SOCKETS_PER_TURN,
-} from '#src/platform/http/middleware/load-shedding.ts'
+} from '#src/backend/admission/load-shedder.ts'
 import { listen } from '#src/platform/http/listen.ts'
-import { testApp, testDeps, TIMEOUT_MS } from '../test-app.ts'
+import { testApp, testDeps, TIMEOUT_MS } from '../../platform/http/test-app.ts'
 
 const OVERLOADED = {
   status: 503,

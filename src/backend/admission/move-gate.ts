@@ -1,8 +1,8 @@
-import type { Runtime } from '../../../base/runtime-port.ts'
-import { TokenBuckets } from '../../../base/token-buckets.ts'
-import type { Caller } from '../../../platform/http/callers.ts'
-import { RequestRejectedError } from '../../../platform/http/problems.ts'
-import { MOVES_PER_SECOND } from '../../matches/match-config.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import { TokenBuckets } from '../../base/token-buckets.ts'
+import type { Caller } from '../../platform/http/callers.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { MOVES_PER_SECOND } from '../matches/match-config.ts'
 
 export type MovePriority = 'normal' | 'low'
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { AdaptiveLimit, INITIAL_LIMIT, MIN_LIMIT } from '#src/backend/storage/adaptive-limit.ts'
-import { MAX_QUEUED_CALLS, StoreLimit } from '#src/backend/storage/store-limit.ts'
+import { AdaptiveLimit, INITIAL_LIMIT, MIN_LIMIT } from '#src/backend/admission/adaptive-limit.ts'
+import { MAX_QUEUED_CALLS, StoreLimit } from '#src/backend/admission/store-limit.ts'
 import { OverloadedError } from '#src/base/errors.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { type Priority, withDeadline, within } from '#src/base/runtime-port.ts'

@@ -1,7 +1,7 @@
-import type { RequestContext } from '../../../base/request-context.ts'
-import { RequestRejectedError } from '../../../platform/http/problems.ts'
-import type { RequestLocals } from '../../../platform/http/locals.ts'
-import type { FollowedTickets } from '../../matchmaking/followed-tickets.ts'
+import type { RequestContext } from '../../base/request-context.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import type { RequestLocals } from '../../platform/http/locals.ts'
+import type { FollowedTickets } from '../matchmaking/followed-tickets.ts'
 
 /** Longer than for other overload, because the running matches need time to end. */
 const RETRY_AFTER_SECONDS = 5

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { MoveGate, type MovePriority } from '#src/backend/api/handlers/move-gate.ts'
+import { MoveGate, type MovePriority } from '#src/backend/admission/move-gate.ts'
 import type { Caller } from '#src/platform/http/callers.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 

@@ -1,4 +1,4 @@
-import type { Runtime } from '../../../base/runtime-port.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
 
 /** Clients reconnect once a pong is a second late, so a server must notice a sudden overload much sooner. */
 const MIN_SAMPLE_MS = 250

@@ -8,7 +8,7 @@ import { RegionDrainingError } from '../errors.ts'
 import type { RegionInstance } from '../region.ts'
 import { totalCapacity, acceptsSessions } from '../region-load.ts'
 
-interface AdmissionDeps {
+interface RegionCapacityDeps {
   readonly region: string
   /** This server's session limit, or undefined if there is no limit. */
   readonly capacity: number | undefined
@@ -23,14 +23,14 @@ interface AdmissionDeps {
  * region.
  *
  * A slot is the capacity for one session. Each time the region's sessions are counted, this server gets a share of the
- * free slots, so admission needs no store query. Each start request in flight uses one slot. So does each session that
+ * free slots, so a start needs no store query. Each start request in flight uses one slot. So does each session that
  * was created or relocated here after the last count.
  */
-export class Admission {
-  readonly #deps: AdmissionDeps
+export class RegionCapacity {
+  readonly #deps: RegionCapacityDeps
   #inFlight = 0
 
-  constructor(deps: AdmissionDeps) {
+  constructor(deps: RegionCapacityDeps) {
     this.#deps = deps
   }
 

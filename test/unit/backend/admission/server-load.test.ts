@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { Saturation } from '#src/backend/regions/health/saturation.ts'
+import { Saturation } from '#src/backend/admission/server-load.ts'
 
 function createSaturation() {
   const time = { nowMs: 0, idleMs: 0 }

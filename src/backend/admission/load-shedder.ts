@@ -1,8 +1,8 @@
 import type { Request, RequestHandler, Response } from 'express'
-import type { Logger } from '../../../base/logger-port.ts'
-import type { Runtime } from '../../../base/runtime-port.ts'
-import type { RequestLocals } from '../locals.ts'
-import { RequestRejectedError } from '../problems.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import type { RequestLocals } from '../../platform/http/locals.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 
 /** Matches the server's default connection limit, so that every connection can queue one request. */
 export const MAX_QUEUE_LENGTH = 10_000

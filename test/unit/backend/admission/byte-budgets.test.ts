@@ -1,6 +1,6 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { ACCOUNT_KIB, WINDOWS } from '#src/backend/auth/byte-budgets.ts'
-import { FREE_FIRST_VIEWS } from '#src/backend/auth/rate-limiter.ts'
+import { ACCOUNT_KIB, WINDOWS } from '#src/backend/admission/byte-budgets.ts'
+import { FREE_FIRST_VIEWS } from '#src/backend/admission/rate-limiter.ts'
 import { MAX_RULES_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
 import type { ByteBudget, Transfer } from '#src/base/byte-budget.ts'

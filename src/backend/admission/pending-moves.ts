@@ -5,12 +5,12 @@
 //
 // Waiting is pointless on a server that has lost the store. Clients do not repeat a move while their socket works, so
 // such a server must reject the move for its player to try another server.
-import { Alarm } from '../../../base/alarm.ts'
-import type { ByteBudget } from '../../../base/byte-budget.ts'
-import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
-import type { Match } from '../../matches/match.ts'
-import type { Move } from '../../matches/rules/moves.ts'
-import { MAX_MOVE_WAIT_MS } from '../../matches/writes/limits.ts'
+import { Alarm } from '../../base/alarm.ts'
+import type { ByteBudget } from '../../base/byte-budget.ts'
+import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import type { Match } from '../matches/match.ts'
+import type { Move } from '../matches/rules/moves.ts'
+import { MAX_MOVE_WAIT_MS } from '../matches/writes/limits.ts'
 
 /** A move that arrives during an outage gets this long, because the store may be back before a probe shows it. */
 const MAX_WAIT_WITHOUT_STORE_MS = 3_000

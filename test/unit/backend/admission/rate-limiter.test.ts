@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { RateLimiter } from '#src/backend/auth/rate-limiter.ts'
+import { RateLimiter } from '#src/backend/admission/rate-limiter.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { clientNetwork } from '#src/platform/http/client-network.ts'
 import { recordingLogger } from '#support/recording-logger.ts'

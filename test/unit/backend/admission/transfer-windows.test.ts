@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { TransferWindows } from '#src/backend/auth/transfer-windows.ts'
+import { TransferWindows } from '#src/backend/admission/transfer-windows.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 
 const WINDOW_BYTES = 1_000
