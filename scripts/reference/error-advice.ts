@@ -198,7 +198,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Close a stream, and retry.',
   ],
   rate_limited: [
-    'The caller exceeded a [rate limit](limits.md), too many changes to one ticket or match are pending, or your rules are throttled because they take too much time.',
+    'The caller exceeded a rate limit, too many changes to one ticket or match are pending, or your rules are throttled because they take too much time. `limit` has the [name of the limit](limits.md#limit-names).',
     'Retry after `Retry-After`, and send the changes to a ticket or match one at a time. The clients retry for you.',
   ],
   cooldown: [
@@ -238,7 +238,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Retry with the same `Idempotency-Key`, ticket `number` or `update_id`.',
   ],
   overloaded: [
-    'The server or its store has too much work. Nothing was changed. A browser that requested a page gets an HTML page that retries by itself.',
+    'The server or its store has too much work. Nothing was changed. If a limit has rejected the request, `limit` has its [name](limits.md#limit-names). A browser that requested a page gets an HTML page that retries by itself.',
     'Retry, preferably on another server. If the error persists, [add capacity](../operate/sizing.md).',
   ],
   match_not_running: [

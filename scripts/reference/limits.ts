@@ -6,20 +6,18 @@ import {
 } from '../../src/backend/api/middleware/middleware.ts'
 import { READ_COST } from '../../src/backend/api/routes/spectators.ts'
 import { ASYNC_COST, JOIN_COST } from '../../src/backend/api/routes/tickets.ts'
-import { ACCOUNT_KIB, ADDRESS_KIB, RESERVE_KIB } from '../../src/backend/admission/byte-budgets.ts'
+import { KIB_RATES } from '../../src/backend/admission/byte-budgets.ts'
 import * as rates from '../../src/backend/admission/rate-limiter.ts'
 import { TTL_SECONDS as GUEST_TOKEN_SECONDS } from '../../src/backend/auth/guest-tokens.ts'
 import { MAX_TOKEN_LENGTH } from '../../src/backend/auth/player-tokens.ts'
 import { MAX_TOKENS } from '../../src/backend/auth/token-list.ts'
 import { MAX_QUEUES } from '../../src/backend/config/queue-file.ts'
-import { MAX_CONSOLES } from '../../src/backend/console/console-feeds.ts'
 import {
   MAX_MESSAGES_PER_SECOND,
   MAX_QUEUED_BYTES,
-  PLAYERS_BYTES_PER_TICK,
+  PLAYERS_BYTES_PER_SECOND,
   SLOW_CLIENT_TIMEOUT_MS,
 } from '../../src/backend/live/feed.ts'
-import { MAX_SOCKETS_PER_PLAYER } from '../../src/backend/live/player-sockets.ts'
 import { MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '../../src/backend/live/protocol.ts'
 import { MAX_BUFFERED_CHUNKS, MAX_FRAGMENTS } from '../../src/backend/live/web-sockets.ts'
 import * as asyncMatch from '../../src/backend/matches/async/async-match.ts'
@@ -57,18 +55,18 @@ import { MAX_NAME_LENGTH } from '../../src/backend/schemas/match-requests.ts'
 import { MAX_PAGE_SIZE } from '../../src/backend/schemas/session-list.ts'
 import { MAX_MEASURED_REGIONS } from '../../src/backend/schemas/session.ts'
 import { MAX_RELOCATIONS_KEPT, MAX_USER_ID_LENGTH } from '../../src/backend/sessions/session.ts'
-import type { BucketLimits } from '../../src/base/token-buckets.ts'
 import { MAX_URLS } from '../../src/client/arguments.ts'
 import { MAX_QUEUED_WRITES } from '../../src/client/match.ts'
 import { MAX_HEADERS } from '../../src/platform/http/headers.ts'
 import { DEFAULT_SERVER_LIMITS } from '../../src/platform/http/listen.ts'
 import { MAX_BODY_DEPTH } from '../../src/platform/http/middleware/body.ts'
-import { MAX_DOWNLOAD_WAIT_MS, MAX_DOWNLOADS_UNDER_LOAD } from '../../src/backend/admission/load-shedder.ts'
 import { MAX_QUERY_PARAMETERS } from '../../src/platform/http/middleware/request-checks.ts'
 import { isProblemCode, type ProblemCode, problemKind } from '../../src/platform/http/problems.ts'
 import { BYTES_PER_BODY_PIECE, FREE_BODY_PIECES } from '../../src/platform/http/request-limits.ts'
 import { RESERVED_FILES } from '../../src/platform/open-files.ts'
+import { limitNames } from './limit-names.ts'
 import { blocks, code, table } from './markdown.ts'
+import { byteRate, bytes, count, percent, rate, time } from './units.ts'
 
 interface Subject {
   readonly title: string
@@ -76,7 +74,6 @@ interface Subject {
   readonly rows: ReadonlyArray<readonly [what: string, limit: string, beyond: string]>
 }
 
-const RATE_LIMITED = `${problem('rate_limited')}, or the WebSocket closes with 4429.`
 const THROTTLED = `Requests get ${problem('rate_limited')}, and timers and views are late.`
 
 const SUBJECTS: readonly Subject[] = [
@@ -105,80 +102,16 @@ const SUBJECTS: readonly Subject[] = [
         problem('headers_too_large'),
       ],
       ['Time to send a request', time(DEFAULT_SERVER_LIMITS.requestTimeoutMs), problem('request_timeout')],
-      [
-        "Downloads of the game's files while other requests are waiting",
-        `${MAX_DOWNLOADS_UNDER_LOAD} at a time, not counting those that wait for a slow client`,
-        `The others wait for up to ${time(MAX_DOWNLOAD_WAIT_MS)}, and then get ${problem('overloaded')}.`,
-      ],
       ['Player token', `${count(MAX_TOKEN_LENGTH)} characters`, problem('unauthorized')],
-      ['User ID', `${MAX_USER_ID_LENGTH} characters`, problem('invalid_request')],
-      ['Regions in `latencies_ms`', count(MAX_MEASURED_REGIONS), problem('invalid_request')],
-      ['Sessions in one page of a list', count(MAX_PAGE_SIZE), problem('invalid_request')],
-      ['Relocations that a session lists', count(MAX_RELOCATIONS_KEPT), 'The oldest are omitted.'],
-    ],
-  },
-  {
-    title: 'Rate limits per player',
-    introduction:
-      'Each server counts separately. Game servers and operators are exempt. Without `PLAYER_KEY`, bytes are not limited, the other limits apply only to WebSockets, and illegal moves count only as messages.',
-    rows: [
-      [
-        'Requests and messages',
-        `${rates.PLAYER_REQUESTS.burstUnits} [units](#cost-of-a-request) at once, then ${rates.UNITS_PER_SECOND} per second`,
-        RATE_LIMITED,
-      ],
-      [
-        'Bytes of matches, logs and scores. See [what counts](#bytes-of-a-request).',
-        byteRate(ACCOUNT_KIB),
-        `${problem('rate_limited')}. A socket's watches and scores wait instead.`,
-      ],
-      [
-        'Moves, including illegal ones and retries',
-        `${match.MOVES_PER_SECOND} per second`,
-        problem('rate_limited'),
-      ],
-      ['WebSockets', count(MAX_SOCKETS_PER_PLAYER), 'The oldest closes with 4409.'],
-    ],
-  },
-  {
-    title: 'Guests',
-    introduction:
-      "The guests at one address share these limits on each server, in addition to the limits per player. An IPv6 /56 network counts as one address. Behind a proxy, set [`TRUST_PROXY`](settings.md#trust_proxy), or all guests share the limits of the proxy's address.",
-    rows: [
-      ['New guests', rate(rates.NEW_GUESTS), problem('rate_limited')],
-      ['New sessions', rate(rates.STORED.sessions.perNetwork), problem('rate_limited')],
-      ['New sessions of one guest', rate(rates.STORED.sessions.perGuest), problem('rate_limited')],
-      [
-        'New tickets, including those for lobbies and rematches. Retries do not count, and a ticket that finds no match makes the next one free.',
-        rate(rates.STORED.tickets.perNetwork),
-        problem('rate_limited'),
-      ],
-      ['New tickets of one guest', rate(rates.STORED.tickets.perGuest), problem('rate_limited')],
-      [
-        'Units for requests and messages',
-        rate(rates.REQUESTS),
-        `${RATE_LIMITED} Each connected guest keeps a reserve of ${rate(rates.RESERVE)}.`,
-      ],
-      [
-        '[Bytes](#bytes-of-a-request) of matches, logs and scores',
-        `${byteRate(ADDRESS_KIB)}. Spectators have a separate budget of the same size, which is enough for about 45 spectators of a 64 KiB view. Requests for the leaderboard use that budget too.`,
-        'The same as for one player. Connected guests can still move with their reserves.',
-      ],
-      [
-        'WebSockets',
-        `${percent(rates.MAX_SOCKET_SHARE)} of \`MAX_WEBSOCKETS\`, up to ${count(rates.MAX_SOCKETS)}`,
-        'The socket closes with 4429.',
-      ],
-      [
-        'WebSockets that are unauthenticated or closing',
-        'The same number again',
-        'The handshake gets 429. This also counts other players who send their token in the first message.',
-      ],
       [
         "A guest's token",
         `Valid for ${time(GUEST_TOKEN_SECONDS * 1000)} after its last renewal`,
         problem('unauthorized'),
       ],
+      ['User ID', `${MAX_USER_ID_LENGTH} characters`, problem('invalid_request')],
+      ['Regions in `latencies_ms`', count(MAX_MEASURED_REGIONS), problem('invalid_request')],
+      ['Sessions in one page of a list', count(MAX_PAGE_SIZE), problem('invalid_request')],
+      ['Relocations that a session lists', count(MAX_RELOCATIONS_KEPT), 'The oldest are omitted.'],
     ],
   },
   {
@@ -200,7 +133,7 @@ const SUBJECTS: readonly Subject[] = [
       ['Players in one `watch`', count(MAX_WATCHED_PLAYERS), problem('invalid_message')],
       [
         "Watched scores and metadata that a player's socket receives",
-        `${bytes(PLAYERS_BYTES_PER_TICK)} per second`,
+        `${bytes(PLAYERS_BYTES_PER_SECOND)} per second`,
         'The watched players take turns, and only the latest state of each is sent.',
       ],
       [
@@ -469,7 +402,6 @@ const SUBJECTS: readonly Subject[] = [
         count(MAX_TOKENS),
         '`gamemesh token` fails until you revoke one.',
       ],
-      ['Open consoles on one server', count(MAX_CONSOLES), problem('overloaded')],
     ],
   },
 ]
@@ -493,6 +425,7 @@ const COSTS = [
 
 export function limits(): string {
   return blocks(
+    limitNames(),
     ...SUBJECTS.map(({ title, introduction, rows }) =>
       blocks(`## ${title}`, introduction, table(['What', 'Limit', 'Beyond the limit'], rows)),
     ),
@@ -504,7 +437,7 @@ export function limits(): string {
     [
       "- **Pushed updates are free,** so an opponent's moves do not spend your budget.",
       `- **First views are free,** so a reconnect does not need the budget. A first view is the match that a new socket starts with, or one that it opens with \`watch_matches\`. A player gets ${rate(rates.FREE_FIRST_VIEWS)}, and pays for further ones. A further socket closes with 4429 if the budget is used up.`,
-      `- **Moves and other changes use a reserve first.** Each account and each connected guest has ${byteRate(RESERVE_KIB)}.`,
+      `- **Moves and other changes use a reserve first.** Each account and each connected guest has ${byteRate(KIB_RATES.reserve)}.`,
       "- **A connected player's log usually costs only its entries** while the match is running. A page with `has_more: false` also costs the match's row.",
     ].join('\n'),
     'Many guests at one address, such as a school, reach these limits in three situations. The clients retry, so the guests only wait. The times come from a simulation. Players with accounts do not share a budget.',
@@ -531,32 +464,4 @@ export function limits(): string {
 function problem(name: ProblemCode | 'invalid_message' | 'invalid_argument'): string {
   const link = `[${code(name)}](errors.md#${name})`
   return isProblemCode(name) ? `${problemKind(name).status} ${link}` : link
-}
-
-function count(value: number): string {
-  return value.toLocaleString('en-US')
-}
-
-function percent(share: number): string {
-  return `${count(share * 100)}%`
-}
-
-function bytes(size: number): string {
-  if (size % 2 ** 20 === 0) return `${size / 2 ** 20} MiB`
-  return size % 1024 === 0 ? `${size / 1024} KiB` : `${count(size)} bytes`
-}
-
-function time(ms: number): string {
-  const units = { day: 86_400_000, hour: 3_600_000, minute: 60_000, second: 1_000 }
-  const [unit, unitMs] = Object.entries(units).find(([, length]) => ms % length === 0) ?? ['millisecond', 1]
-  return (ms / unitMs).toLocaleString('en-US', { style: 'unit', unit, unitDisplay: 'long' })
-}
-
-function byteRate({ burstUnits: burstKib, msPerUnit: msPerKib }: BucketLimits): string {
-  return `${bytes(burstKib * 1024)} at once, then ${bytes(Math.round(1000 / msPerKib) * 1024)} per second`
-}
-
-function rate({ burstUnits, msPerUnit }: BucketLimits): string {
-  const refill = msPerUnit > 1000 ? `one every ${time(msPerUnit)}` : `${count(1000 / msPerUnit)} per second`
-  return `${count(burstUnits)} at once, then ${refill}`
 }

@@ -9,7 +9,9 @@ export abstract class OperatingError extends Error {
   abstract readonly code: string
   readonly stateChanged: 'no' | 'unknown' = 'no'
   /** Overrides the `Retry-After` header that the error's code has by default. */
-  declare readonly retryAfterSeconds?: number
+  declare readonly retryAfterSeconds?: number | undefined
+  /** The name of the limit that caused the error. */
+  declare readonly limit?: string | undefined
 
   constructor(message: string, options?: { cause?: unknown }) {
     super(message, options)

@@ -10,61 +10,91 @@ export interface BucketLimits {
   readonly maxKeys?: number
 }
 
-/** One token bucket per key. */
+/** Allows `units` in each second, all at once if need be. */
+export function perSecond(units: number): BucketLimits {
+  return { burstUnits: units, msPerUnit: 1_000 / units }
+}
+
+/** Starts with `burstUnits`, and regains one unit every `msPerUnit`. All times are monotonic. */
+export class TokenBucket {
+  readonly #limits: BucketLimits
+  #fullAtMs = -Infinity
+
+  constructor(limits: BucketLimits) {
+    this.#limits = limits
+  }
+
+  /** Returns how many units are missing from a full bucket. */
+  usedUnits(nowMs: number): number {
+    return Math.max(0, this.#fullAtMs - nowMs) / this.#limits.msPerUnit
+  }
+
+  /** Returns the time until the bucket has `units`. For 0 units, that is the time for which it stays overdrawn. */
+  waitMs(units: number, nowMs: number): number {
+    const { burstUnits, msPerUnit } = this.#limits
+    return Math.max(0, Math.max(0, this.#fullAtMs - nowMs) - (burstUnits - units) * msPerUnit)
+  }
+
+  /** Deducts `units` even if that overdraws the bucket. A negative number returns units. */
+  charge(units: number, nowMs: number): void {
+    this.#fullAtMs = Math.max(this.#fullAtMs, nowMs) + units * this.#limits.msPerUnit
+  }
+
+  /** Deducts `units`. Returns false without deducting if the bucket has too few. */
+  tryCharge(units: number, nowMs: number): boolean {
+    if (this.waitMs(units, nowMs) > 0) return false
+    this.charge(units, nowMs)
+    return true
+  }
+
+  /** Deducts all remaining units. An overdrawn bucket stays overdrawn. */
+  drain(nowMs: number): void {
+    this.charge(Math.max(0, this.#limits.burstUnits - this.usedUnits(nowMs)), nowMs)
+  }
+}
+
+/** One `TokenBucket` per key. Full buckets are deleted, so only active keys use memory. */
 export class TokenBuckets {
   readonly #clock: Pick<Runtime, 'monotonicNowMs'>
   readonly #limits: BucketLimits
-  /** The time at which each bucket will be full again. Full buckets are deleted, so only active keys use memory. */
-  readonly #fullAtMs: BoundedMap<string, number>
-  #sweepAtMs = Number.NEGATIVE_INFINITY
+  readonly #buckets: BoundedMap<string, TokenBucket>
+  #sweepAtMs = -Infinity
 
   constructor(clock: Pick<Runtime, 'monotonicNowMs'>, limits: BucketLimits) {
     this.#clock = clock
     this.#limits = limits
     // Evicts old keys, because rejecting new ones would let an attacker with many keys lock everyone out.
-    this.#fullAtMs = new BoundedMap(limits.maxKeys ?? Infinity)
+    this.#buckets = new BoundedMap(limits.maxKeys ?? Infinity)
   }
 
-  /** Deducts `units` from the bucket. Returns false without deducting if the bucket has too few units. */
+  waitMs(key: string, units: number): number {
+    const bucket = this.#buckets.get(key) ?? new TokenBucket(this.#limits)
+    return bucket.waitMs(units, this.#clock.monotonicNowMs())
+  }
+
+  charge(key: string, units: number): void {
+    this.#open(key).charge(units, this.#clock.monotonicNowMs())
+  }
+
   tryCharge(key: string, units: number): boolean {
-    const { burstUnits, msPerUnit } = this.#limits
-    const nowMs = this.#clock.monotonicNowMs()
-    const refillMs = this.#refillMs(key, nowMs) + units * msPerUnit
-    if (refillMs > burstUnits * msPerUnit) return false
-
-    this.#fullAtMs.set(key, nowMs + refillMs)
-    return true
-  }
-
-  /** Deducts `units` even if that overdraws the bucket. A negative number returns units. */
-  adjust(key: string, units: number): void {
-    const nowMs = this.#clock.monotonicNowMs()
-    this.#fullAtMs.set(key, nowMs + this.#refillMs(key, nowMs) + units * this.#limits.msPerUnit)
-  }
-
-  /** Returns how long the bucket stays below zero. */
-  overdrawnForMs(key: string): number {
-    const { burstUnits, msPerUnit } = this.#limits
-    return Math.max(0, this.#refillMs(key, this.#clock.monotonicNowMs()) - burstUnits * msPerUnit)
-  }
-
-  refund(key: string, units: number): void {
-    if (this.#fullAtMs.has(key)) this.adjust(key, -units)
+    return this.#open(key).tryCharge(units, this.#clock.monotonicNowMs())
   }
 
   drain(key: string): void {
-    const { burstUnits, msPerUnit } = this.#limits
-    this.#fullAtMs.set(key, this.#clock.monotonicNowMs() + burstUnits * msPerUnit)
+    this.#open(key).drain(this.#clock.monotonicNowMs())
   }
 
-  /** Returns the time until the bucket is full. */
-  #refillMs(key: string, nowMs: number): number {
+  #open(key: string): TokenBucket {
+    const nowMs = this.#clock.monotonicNowMs()
     if (nowMs >= this.#sweepAtMs) this.#removeFullBuckets(nowMs)
-    return Math.max(0, (this.#fullAtMs.get(key) ?? nowMs) - nowMs)
+
+    const bucket = this.#buckets.get(key) ?? new TokenBucket(this.#limits)
+    this.#buckets.set(key, bucket)
+    return bucket
   }
 
   #removeFullBuckets(nowMs: number): void {
     this.#sweepAtMs = nowMs + SWEEP_INTERVAL_MS
-    for (const [key, fullAtMs] of this.#fullAtMs) if (fullAtMs <= nowMs) this.#fullAtMs.delete(key)
+    for (const [key, bucket] of this.#buckets) if (bucket.usedUnits(nowMs) === 0) this.#buckets.delete(key)
   }
 }

@@ -1,8 +1,9 @@
 import type { Request, RequestHandler, Response } from 'express'
-import type { Logger } from '../../base/logger-port.ts'
+import { OverloadedError } from '../../base/errors.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { RequestLocals } from '../../platform/http/locals.ts'
-import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { LimitError } from './admission.ts'
+import { MAX_DOWNLOAD_WAIT_MS, MAX_IDLE_WAIT_RATIO, MAX_WAIT_RATIO } from './deadlines.ts'
 
 /** Matches the server's default connection limit, so that every connection can queue one request. */
 export const MAX_QUEUE_LENGTH = 10_000
@@ -13,10 +14,7 @@ export const REQUESTS_PER_TURN = 16
  * together share one write to the store, and larger writes are more efficient.
  */
 const QUEUE_RATIO_PER_TURN = 1 / 100
-/**
- * A long queue of sockets gets a larger share of each turn, because the players who are back would otherwise
- * delay the rest.
- */
+/** A long queue of sockets gets a larger share of each turn, or the players who are back would delay the rest. */
 const SOCKET_RATIO_PER_TURN = 1 / 12
 /** Admitting a socket takes a millisecond or two, and clients reconnect if a long turn makes their pongs late. */
 export const MAX_SOCKETS_PER_TURN = 96
@@ -25,23 +23,13 @@ export const MAX_SOCKETS_PER_TURN = 96
  * less than `REQUESTS_PER_TURN`, so that the queue shrinks even if every turn adds a request.
  */
 const MAX_ACCEPT_TURNS = REQUESTS_PER_TURN - 1
-/**
- * A request is rejected once it has waited in the queue for this fraction of its timeout. Such a request is unlikely to
- * finish in time.
- */
-const MAX_WAIT_RATIO = 1 / 2
-const MAX_LOW_PRIORITY_WAIT_RATIO = 1 / 4
 /** A download sends at most 64 KiB per event loop turn, however large its file is. */
 export const MAX_DOWNLOADS_UNDER_LOAD = 16
-/** Browsers do not retry a rejected script, so a download may wait for half of a typical proxy's timeout. */
-export const MAX_DOWNLOAD_WAIT_MS = 30_000
-const WARNING_INTERVAL_MS = 1_000
 
-/** All rejections share this error, because capturing a stack trace would double the cost of a rejection. */
-const OVERLOADED = new RequestRejectedError(
-  'overloaded',
-  'The server is overloaded. Nothing was changed; try again.',
-)
+const OVERLOADED = 'The server is overloaded. Nothing was changed; try again.'
+const REQUEST_SHED = new LimitError('overloaded', 'request_queue', OVERLOADED)
+const DOWNLOAD_SHED = new LimitError('overloaded', 'download_queue', OVERLOADED)
+const SENDER_LEFT = new OverloadedError('the sender disconnected before the request could run')
 
 export function hasDisconnected(req: Request, res: Response): boolean {
   return res.closed || !req.socket.writable
@@ -49,7 +37,6 @@ export function hasDisconnected(req: Request, res: Response): boolean {
 
 export interface LoadShedderDeps {
   readonly runtime: Runtime
-  readonly log: Logger
   readonly requestTimeoutMs: number
 }
 
@@ -77,7 +64,6 @@ export class LoadShedder {
   readonly #downloads = new Set<Response>()
   #isDraining = false
   #newConnections = 0
-  #warnedAtMs = -Infinity
 
   constructor(deps: LoadShedderDeps) {
     this.#deps = deps
@@ -93,26 +79,25 @@ export class LoadShedder {
   async admit(locals: RequestLocals, isDisconnected: () => boolean): Promise<void> {
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
     await (locals.isForwarded ? this.#detectDisconnects() : this.#waitInQueue(locals))
-    if (isDisconnected()) this.#rejectRequest(locals, false)
+    if (isDisconnected()) throw SENDER_LEFT
   }
 
   /**
    * Resolves when a move may run, however long that takes.
    *
-   * It is rejected if its queue is full, or if its sender had left before it was read.
-   * That happens after a freeze, when the player has long since sent the move to another server.
+   * It is rejected if its queue is full, or if its sender had left before it was read. That happens after a freeze,
+   * when the player has long since sent the move to another server.
    */
   async admitMove(
-    locals: RequestLocals,
     isDisconnected: () => boolean,
     { skipsBacklog }: { readonly skipsBacklog: boolean },
   ): Promise<void> {
     const queue = skipsBacklog ? this.#highPriorityQueue : this.#queue
-    if (queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
+    if (queue.length >= MAX_QUEUE_LENGTH) throw REQUEST_SHED
 
     const admitted = this.#wait((resume) => queue.push(resume))
     await this.#nextTurn()
-    if (isDisconnected()) this.#rejectRequest(locals, false)
+    if (isDisconnected()) throw SENDER_LEFT
     await admitted
   }
 
@@ -124,10 +109,7 @@ export class LoadShedder {
     return this.#wait((resume) => this.#highPriorityQueue.push(resume))
   }
 
-  /**
-   * Resolves when a new socket may load its player.
-   * There is no timeout, because a rejected player would reconnect at once.
-   */
+  /** Resolves when a new socket may load its player. It has no deadline, because a rejected player would reconnect. */
   admitSocket(socket: object): Promise<void> {
     return this.#wait((resume) => this.#socketQueue.set(socket, resume))
   }
@@ -138,19 +120,19 @@ export class LoadShedder {
     this.#socketQueue.delete(socket)
   }
 
-  readonly lowPriorityMiddleware: RequestHandler = async (_req, res, next) => {
-    await this.admitWhenIdle(res.locals)
+  readonly lowPriorityMiddleware: RequestHandler = async (_req, _res, next) => {
+    await this.admitWhenIdle()
     next()
   }
 
   /** Resolves when no other request is waiting. Such a request is shed sooner than others. */
-  async admitWhenIdle(locals: RequestLocals): Promise<void> {
+  async admitWhenIdle(): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#deps
-    if (this.#lowPriorityQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
+    if (this.#lowPriorityQueue.length >= MAX_QUEUE_LENGTH) throw REQUEST_SHED
 
-    const shedAtMs = runtime.monotonicNowMs() + requestTimeoutMs * MAX_LOW_PRIORITY_WAIT_RATIO
+    const shedAtMs = runtime.monotonicNowMs() + requestTimeoutMs * MAX_IDLE_WAIT_RATIO
     await this.#wait((resume) => this.#lowPriorityQueue.push({ shedAtMs, resume }))
-    if (runtime.monotonicNowMs() >= shedAtMs) this.#rejectRequest(locals)
+    if (runtime.monotonicNowMs() >= shedAtMs) throw REQUEST_SHED
   }
 
   /**
@@ -161,7 +143,7 @@ export class LoadShedder {
   readonly downloadMiddleware: RequestHandler = async (req, res, next) => {
     // A game's file in /assets passes this middleware twice.
     if (this.#downloads.has(res)) return next()
-    if (this.#downloadQueue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(res.locals)
+    if (this.#downloadQueue.length >= MAX_QUEUE_LENGTH) throw DOWNLOAD_SHED
 
     const shedAtMs = this.#deps.runtime.monotonicNowMs() + MAX_DOWNLOAD_WAIT_MS
     // The connection would otherwise be closed for its silence while the download waits.
@@ -170,7 +152,7 @@ export class LoadShedder {
     await this.#wait((resume) => this.#downloadQueue.push({ res, shedAtMs, resume }))
     res.setTimeout(stalledMs)
 
-    if (!this.#downloads.has(res)) this.#rejectRequest(res.locals, !hasDisconnected(req, res))
+    if (!this.#downloads.has(res)) throw DOWNLOAD_SHED
     next()
   }
 
@@ -192,11 +174,11 @@ export class LoadShedder {
 
   async #waitInQueue(locals: RequestLocals): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#deps
-    if (this.#queue.length >= MAX_QUEUE_LENGTH) this.#rejectRequest(locals)
+    if (this.#queue.length >= MAX_QUEUE_LENGTH) throw REQUEST_SHED
     const queuedAtMs = runtime.monotonicNowMs()
     await this.#wait((resume) => this.#queue.push(resume))
     const waitedMs = runtime.monotonicNowMs() - queuedAtMs
-    if (waitedMs > requestTimeoutMs * MAX_WAIT_RATIO) this.#rejectRequest(locals)
+    if (waitedMs > requestTimeoutMs * MAX_WAIT_RATIO) throw REQUEST_SHED
     locals.timeoutMs = requestTimeoutMs - waitedMs
   }
 
@@ -283,15 +265,5 @@ export class LoadShedder {
 
   #nextTurn(): Promise<void> {
     return this.#deps.runtime.sleep(0)
-  }
-
-  #rejectRequest(locals: RequestLocals, isOverloaded = true): never {
-    locals.wasShed = true
-    const nowMs = this.#deps.runtime.monotonicNowMs()
-    if (isOverloaded && nowMs - this.#warnedAtMs >= WARNING_INTERVAL_MS) {
-      this.#warnedAtMs = nowMs
-      this.#deps.log.warn('the server is overloaded and is rejecting some requests with 503')
-    }
-    throw OVERLOADED
   }
 }

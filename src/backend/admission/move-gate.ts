@@ -1,12 +1,11 @@
 import type { Runtime } from '../../base/runtime-port.ts'
-import { TokenBuckets } from '../../base/token-buckets.ts'
+import { perSecond, TokenBuckets } from '../../base/token-buckets.ts'
 import type { Caller } from '../../platform/http/callers.ts'
-import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { MOVES_PER_SECOND } from '../matches/match-config.ts'
+import { LimitError } from './admission.ts'
 
 export type MovePriority = 'normal' | 'low'
 
-const LIMITS = { burstUnits: MOVES_PER_SECOND, msPerUnit: 1_000 / MOVES_PER_SECOND }
 const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`
 
 /**
@@ -19,7 +18,7 @@ export class MoveGate {
   readonly #movingUserIds = new Set<string>()
 
   constructor(runtime: Runtime) {
-    this.#attempts = new TokenBuckets(runtime, LIMITS)
+    this.#attempts = new TokenBuckets(runtime, perSecond(MOVES_PER_SECOND))
   }
 
   /** A move for which `isOnlyMove` is true has not waited for the load shedder yet. */
@@ -33,10 +32,9 @@ export class MoveGate {
 
     const { userId } = caller
     if (!this.#attempts.tryCharge(userId, 1)) {
-      // Thousands of immediate responses would delay reading the other players' moves, and in the backlog, they
-      // could fill it.
+      // Thousands of immediate responses would delay the other players' moves, and they could also fill the backlog.
       await waitForShedder('low').catch(() => {})
-      throw new RequestRejectedError('rate_limited', TOO_MANY_MOVES)
+      throw new LimitError('rate_limited', 'player_moves', TOO_MANY_MOVES)
     }
 
     if (this.#movingUserIds.has(userId)) {

@@ -1,16 +1,16 @@
 import type { RequestContext } from '../../base/request-context.ts'
-import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { RequestLocals } from '../../platform/http/locals.ts'
 import type { FollowedTickets } from '../matchmaking/followed-tickets.ts'
+import { LimitError } from './admission.ts'
 
 /** Longer than for other overload, because the running matches need time to end. */
 const RETRY_AFTER_SECONDS = 5
 
-/** All rejections share this error, because capturing a stack trace would double the cost of a rejection. */
-const NO_CAPACITY = new RequestRejectedError(
+const NO_CAPACITY = new LimitError(
   'overloaded',
+  'newcomers',
   'The server is busy with running matches. Nothing was changed; try again later.',
-  { headers: { 'retry-after': String(RETRY_AFTER_SECONDS) } },
+  RETRY_AFTER_SECONDS,
 )
 
 export interface NewcomersDeps {
@@ -35,12 +35,12 @@ export class Newcomers {
    * Throws `overloaded` while moves are waiting. Use it for a read that no running match needs. Operators are exempt.
    */
   checkCapacity(locals: RequestLocals): void {
-    if (this.#isFull && locals.caller.kind !== 'operator') reject(locals)
+    if (this.#isFull && locals.caller.kind !== 'operator') throw NO_CAPACITY
   }
 
   /** Like `checkCapacity`, but lets in a player who is in a queue, lobby or live match, such as after a page reload. */
   async checkCapacityFor(userId: string, locals: RequestLocals): Promise<void> {
-    if (this.#isFull && !(await this.#isReturning(userId, locals.context))) reject(locals)
+    if (this.#isFull && !(await this.#isReturning(userId, locals.context))) throw NO_CAPACITY
   }
 
   get #isFull(): boolean {
@@ -53,9 +53,4 @@ export class Newcomers {
       tickets !== undefined && (tickets.hasOpenTicket(userId) || tickets.readHasOpenTicket(userId, deadline))
     )
   }
-}
-
-function reject(locals: RequestLocals): never {
-  locals.wasShed = true
-  throw NO_CAPACITY
 }

@@ -10,16 +10,14 @@ import type { ByteBudget } from '../../base/byte-budget.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import type { Match } from '../matches/match.ts'
 import type { Move } from '../matches/rules/moves.ts'
-import { MAX_MOVE_WAIT_MS } from '../matches/writes/limits.ts'
+import { MAX_MOVE_WAIT_MS, MAX_MOVE_WAIT_WITHOUT_STORE_MS } from './deadlines.ts'
 
-/** A move that arrives during an outage gets this long, because the store may be back before a probe shows it. */
-const MAX_WAIT_WITHOUT_STORE_MS = 3_000
 /** After this long without a response, the clients send the move again. */
-const CLIENT_PATIENCE_MS = 30_000
+export const CLIENT_PATIENCE_MS = 30_000
 const CHECK_INTERVAL_MS = 250
 /** The server is behind if this many moves have waited for this long. A few slow moves can have other causes. */
-const MIN_DELAYED_MOVES = 16
-const MIN_DELAY_MS = 1_000
+export const MIN_DELAYED_MOVES = 16
+export const MIN_DELAY_MS = 1_000
 
 export interface PendingMovesDeps {
   readonly outageMonitor: { readonly hasLostStore: boolean }
@@ -80,7 +78,7 @@ export class PendingMoves {
     const move = { arrivedAtMs: runtime.monotonicNowMs(), deadline }
     this.#moves.add(move)
     if (hasPriority) this.#priorityMoves.add(move)
-    this.#alarm.wakeBy(move.arrivedAtMs + MAX_WAIT_WITHOUT_STORE_MS)
+    this.#alarm.wakeBy(move.arrivedAtMs + MAX_MOVE_WAIT_WITHOUT_STORE_MS)
 
     const isAbandoned = () =>
       isDisconnected() || runtime.monotonicNowMs() - move.arrivedAtMs >= CLIENT_PATIENCE_MS
@@ -102,7 +100,7 @@ export class PendingMoves {
     if (!outageMonitor.hasLostStore) return
 
     for (const { arrivedAtMs, deadline } of this.#moves)
-      if (nowMs - arrivedAtMs >= MAX_WAIT_WITHOUT_STORE_MS)
+      if (nowMs - arrivedAtMs >= MAX_MOVE_WAIT_WITHOUT_STORE_MS)
         deadline.cancel('this server cannot use the store')
   }
 }

@@ -1,31 +1,25 @@
-import { OverloadedError } from '../../base/errors.ts'
 import { EventHeap } from '../../base/event-heap.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Deadline, Priority, Runtime } from '../../base/runtime-port.ts'
 import { AdaptiveLimit } from './adaptive-limit.ts'
+import { LimitError } from './admission.ts'
+import { MAX_STORE_WAIT_MS, MAX_WAIT_RATIO } from './deadlines.ts'
 
 /** While calls of every priority are queued, they start in these proportions, so that no priority starves. */
 const SHARES: Readonly<Record<Priority, number>> = { move: 8, high: 8, normal: 4, low: 1 }
 /** The maximum queue length for each priority. */
 export const MAX_QUEUED_CALLS = 20_000
-/**
- * A call is shed once it has waited for this fraction of its remaining time. If calls waited until their deadlines, an
- * overloaded store would get only calls that are about to be abandoned.
- */
-const MAX_WAIT_RATIO = 1 / 2
-/**
- * Outside the queue for moves, a call is shed after this time at the latest. The call that would be shed soonest starts
- * first, so without this limit, a move in another queue would be overtaken by every call with a shorter deadline.
- */
-const MAX_WAIT_MS = 5_000
 /** The store counts as overloaded for `OVERLOAD_MEMORY_MS` after a call was shed or waited this long. */
 const OVERLOAD_WAIT_MS = 1_000
 const OVERLOAD_MEMORY_MS = 5_000
 /** A move that has waited this long is not shed, but counts like a shed high-priority call, which can start a surge. */
 const DELAYED_MOVE_MS = 2_500
 
-/** All shed calls share this error, because capturing a stack trace would cost more than the rest of the rejection. */
-const SHED = new OverloadedError('the store is overloaded, so the call was not sent; retry later')
+const SHED = new LimitError(
+  'overloaded',
+  'store_queue',
+  'The store is overloaded. Nothing was changed; try again.',
+)
 
 /** The calls of one priority. The call that would be shed soonest starts first. */
 interface Queue {
@@ -106,7 +100,7 @@ export class StoreLimit {
     ])
   }
 
-  /** Runs `call` when the store has room for it. If the call is shed instead, rejects with `OverloadedError`. */
+  /** Runs `call` when the store has room for it. If the call is shed instead, rejects with `overloaded`. */
   run<T>(operation: string, priority: Priority, deadline: Deadline, call: StoreCall<T>): Promise<T> {
     if (this.#inFlight < this.current || this.#admitted.has(deadline))
       return this.#start(operation, deadline, call, 0)
@@ -114,7 +108,7 @@ export class StoreLimit {
     const queue = this.#queues[priority]
     if (queue.length >= MAX_QUEUED_CALLS) return this.#shed(queue)
     const queuedAtMs = this.#runtime.monotonicNowMs()
-    const maxWaitMs = priority === 'move' ? Infinity : MAX_WAIT_MS
+    const maxWaitMs = priority === 'move' ? Infinity : MAX_STORE_WAIT_MS
     const shedAtMs = queuedAtMs + Math.min(deadline.remainingMs() * MAX_WAIT_RATIO, maxWaitMs)
     return new Promise((resolve) => {
       queue.length += 1

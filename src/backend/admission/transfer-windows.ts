@@ -1,13 +1,14 @@
 // A byte budget allows a burst of 32 MiB, which takes almost three seconds on a link of 100 Mbit/s. If the server
 // requested it all at once, it would queue up on the link, where a move cannot overtake it. Each account or address
 // therefore has a window, as in TCP: only a fixed number of bytes of its calls are in flight, and the others wait
-// here. A nearby store empties the window within milliseconds, so only a slow link makes anyone wait, and it is the
-// burst's sender.
+// here. A nearby store empties the window within milliseconds, so only a slow link makes the burst's sender wait.
 import type { TransferDeadline } from '../../base/byte-budget.ts'
-import { OverloadedError } from '../../base/errors.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
+import { LimitError } from './admission.ts'
 
-const NOT_SENT = new OverloadedError(
+const NOT_SENT = new LimitError(
+  'overloaded',
+  'transfer_window',
   'earlier reads and writes from this player or address are still in flight; retry later',
 )
 

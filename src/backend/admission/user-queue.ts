@@ -1,4 +1,4 @@
-import { OverloadedError } from '../../base/errors.ts'
+import { LimitError } from './admission.ts'
 
 /** The maximum number of queued calls per user on this server. Additional calls are rejected. */
 export const MAX_QUEUED_CALLS_PER_USER = 1_000
@@ -18,7 +18,9 @@ export class UserQueue {
   async run<T>(userId: string, work: () => Promise<T>): Promise<T> {
     const queue = this.#queues.get(userId) ?? { last: Promise.resolve(), length: 0 }
     if (queue.length >= MAX_QUEUED_CALLS_PER_USER) {
-      throw new OverloadedError(
+      throw new LimitError(
+        'overloaded',
+        'user_queue',
         `this user already has ${MAX_QUEUED_CALLS_PER_USER} queued requests; retry later`,
       )
     }

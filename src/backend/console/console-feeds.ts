@@ -5,6 +5,7 @@ import type { MeshView } from '../regions/discovery/mesh-port.ts'
 import { type Caller, hasTokenExpired } from '../../platform/http/callers.ts'
 import { type AcceptSocket, type ClientSocket, guardSocket } from '../../platform/http/sockets.ts'
 import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
+import { LimitError } from '../admission/admission.ts'
 import type { ClusterObserver } from './cluster-observer.ts'
 import type { ClusterStats } from './cluster-stats.ts'
 import { EventLog } from './event-log.ts'
@@ -112,8 +113,9 @@ export class ConsoleFeeds {
     if (this.#stop.signal.aborted)
       throw new RequestRejectedError('shutting_down', 'Connect to another server.')
     if (this.#pages.size >= MAX_CONSOLES && !this.#closeUnauthenticated())
-      throw new RequestRejectedError(
+      throw new LimitError(
         'overloaded',
+        'consoles',
         `This server has reached its limit of ${MAX_CONSOLES} open consoles. Close one and try again.`,
       )
     return (socket) => {

@@ -8,8 +8,8 @@ import {
   withDeadline,
 } from '../../base/runtime-port.ts'
 import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
+import { MAX_MOVE_WAIT_MS } from '../admission/deadlines.ts'
 import type { MatchFields } from './match.ts'
-import { MAX_MOVE_WAIT_MS } from './writes/limits.ts'
 
 const STORE_TIMEOUT_MS = 5_000
 

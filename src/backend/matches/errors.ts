@@ -1,5 +1,6 @@
 import { OperatingError } from '../../base/errors.ts'
 import type { ProblemCode } from '../../platform/http/problems.ts'
+import type { LimitName } from '../admission/admission.ts'
 import type { Match } from './match.ts'
 
 /** The current match. It is included in the error, so that the caller can recover without another request. */
@@ -57,10 +58,24 @@ export class RulesRejectedError extends MatchRejectedError {
   }
 }
 
-/** The rules did not get the time to finish. This says nothing about the event, so it can be retried. */
+/** A limit on a match or a ticket has rejected a change. Such a limit can depend on the row, unlike a `LimitError`. */
+export class MatchLimitError extends MatchRejectedError {
+  override readonly limit: LimitName
+
+  constructor(limit: LimitName, message: string, code: ProblemCode = 'rate_limited') {
+    super(code, message)
+    this.limit = limit
+  }
+}
+
+/** The rules cannot run now. This says nothing about the event, so it can be retried. */
 export class RulesThrottledError extends MatchRejectedError {
-  constructor(message = 'The rules of this game are taking too much time. Try again.') {
-    super('rate_limited', message)
+  override readonly limit: LimitName | undefined
+
+  /** Pass `reason` if the cause is not the limit on the rules' time. */
+  constructor(reason?: string) {
+    super('rate_limited', reason ?? 'The rules of this game are taking too much time. Try again.')
+    this.limit = reason === undefined ? 'rules_time' : undefined
   }
 }
 

@@ -1,6 +1,7 @@
 // After a restart, a thousand players each list their 50 asynchronous matches. Every match stays open for two seconds
 // after its read, so a server that reads large rows at full speed would keep a gigabyte of them. Beyond a total size,
 // the matches that have been unused the longest therefore close early.
+import { LRUCache } from 'lru-cache'
 import { type Match, stateLength } from './match.ts'
 
 export const MAX_LINGERING_CHARACTERS = 16_000_000
@@ -12,27 +13,19 @@ interface LingeringMatch {
 
 /** The matches that are only waiting to close. */
 export class LingeringMatches {
-  /** The length of each match's state, oldest first. */
-  readonly #lengths = new Map<LingeringMatch, number>()
-  #characters = 0
+  /** The values are the lengths of the states. */
+  readonly #lengths = new LRUCache<LingeringMatch, number>({
+    maxSize: MAX_LINGERING_CHARACTERS,
+    sizeCalculation: (length) => Math.max(1, length),
+    disposeAfter: (_, match, reason) => reason === 'evict' && match.close(),
+  })
 
   /** Never closes the match that it adds, which its caller may be about to use. */
   add(match: LingeringMatch): void {
-    this.delete(match)
-    const length = stateLength(match.row)
-    while (this.#characters + length > MAX_LINGERING_CHARACTERS) {
-      const [oldest] = this.#lengths.keys()
-      if (!oldest) break
-      this.delete(oldest)
-      oldest.close()
-    }
-
-    this.#lengths.set(match, length)
-    this.#characters += length
+    this.#lengths.set(match, stateLength(match.row))
   }
 
   delete(match: LingeringMatch): void {
-    this.#characters -= this.#lengths.get(match) ?? 0
     this.#lengths.delete(match)
   }
 }

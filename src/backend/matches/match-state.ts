@@ -1,4 +1,4 @@
-import { MatchRejectedError } from './errors.ts'
+import { MatchLimitError, MatchRejectedError } from './errors.ts'
 import { closeMatch } from './life-cycle.ts'
 import {
   type Actor,
@@ -154,8 +154,8 @@ function checkRate({ hosting, updateTimesMs }: Match, nowMs: number): void {
   const limit = hosting ? SAVES_PER_SECOND : UPDATES_PER_SECOND
   const oldestMs = updateTimesMs.at(-limit)
   if (oldestMs !== undefined && isRecent(oldestMs, nowMs))
-    throw new MatchRejectedError(
-      'rate_limited',
+    throw new MatchLimitError(
+      'state_updates',
       `This match's state can change at most ${hosting ? 'once' : `${limit} times`} per second.`,
     )
 }

@@ -1,5 +1,6 @@
 import type { ProblemCode } from '../../platform/http/problems.ts'
-import { MatchRejectedError } from '../matches/errors.ts'
+import type { LimitName } from '../admission/admission.ts'
+import { MatchLimitError, MatchRejectedError } from '../matches/errors.ts'
 import type { TicketState } from './ticket.ts'
 
 /** Includes the player's current ticket, so that the caller can recover without another request. */
@@ -12,11 +13,15 @@ export class TicketRejectedError extends MatchRejectedError {
   }
 }
 
-export class CooldownError extends MatchRejectedError {
+export class CooldownError extends MatchLimitError {
   override readonly retryAfterSeconds: number
 
-  constructor(seconds: number, reason = 'You have tried to join too often, or left a match early.') {
-    super('cooldown', `${reason} Try again in ${seconds} s.`)
+  constructor(
+    seconds: number,
+    limit: LimitName = 'new_matches',
+    reason = 'You have tried to join too often, or left a match early.',
+  ) {
+    super(limit, `${reason} Try again in ${seconds} s.`, 'cooldown')
     this.retryAfterSeconds = seconds
   }
 }

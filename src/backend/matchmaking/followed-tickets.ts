@@ -1,5 +1,5 @@
-import { OverloadedError } from '../../base/errors.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
+import { LimitError } from '../admission/admission.ts'
 import type { Member } from '../matches/match.ts'
 import type { TicketPosition } from '../matches/routing/ticket-position.ts'
 import { FollowedTicket, type FollowedTicketDeps, WAITING_POLL_MS } from './followed-ticket.ts'
@@ -8,7 +8,7 @@ import type { TicketLeases } from './ticket-service.ts'
 import { isOpen, type TicketState } from './ticket.ts'
 
 /** How many tickets a server follows in addition to those of its live feeds, which have their own limit. */
-const MAX_WITHOUT_FEED = 20_000
+export const MAX_WITHOUT_FEED = 20_000
 
 /** The tickets of the players who have a feed on this server, or who recently sent it a request. */
 export class FollowedTickets implements TicketLeases {
@@ -64,7 +64,7 @@ export class FollowedTickets implements TicketLeases {
 
   checkCapacity(userId: string): void {
     if (!this.#hasRoomFor(userId))
-      throw new OverloadedError(`this server already follows ${this.size} tickets`)
+      throw new LimitError('overloaded', 'server_tickets', `this server already follows ${this.size} tickets`)
   }
 
   renew(state: TicketState): void {

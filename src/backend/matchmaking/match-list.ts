@@ -165,6 +165,7 @@ export function checkUnplayedSeats(
   if (blocking)
     throw new CooldownError(
       Math.ceil((blocking.untilMs - nowMs) / 1_000),
+      'unplayed_seats',
       `${limit} A seat that the player gave up still counts until a day after it was taken.`,
     )
 }

@@ -1,8 +1,14 @@
 import { OperatingError } from '../../base/errors.ts'
+import type { LimitName } from '../admission/admission.ts'
 
 /** No region can accept the session, and the main server does not run sessions itself. */
 export class NoRegionError extends OperatingError {
   readonly code = 'no_region'
+}
+
+/** Every region that is available is at capacity. */
+export class AllRegionsFullError extends NoRegionError {
+  override readonly limit: LimitName = 'region_capacity'
 }
 
 /** An operator has drained the region, so it accepts no new sessions. Nothing was written. */
@@ -36,12 +42,9 @@ export class RegionInUseError extends OperatingError {
   }
 }
 
-/**
- * The main server rejected a registration. Either the region name is reserved, an authenticated server already uses the
- * instance name, or the registry is full.
- */
+/** A registration uses a reserved region name, or the instance name of an authenticated server. */
 export class RegistrationRejectedError extends OperatingError {
-  readonly code: 'region_name_reserved' | 'registry_full' | 'forbidden'
+  readonly code: 'region_name_reserved' | 'forbidden'
 
   constructor(code: RegistrationRejectedError['code'], message: string) {
     super(message)

@@ -37,6 +37,11 @@ export const problemDocument = z
     detail: boundedString(2048),
     code: problemCode,
     request_id: boundedString(128),
+    limit: boundedString(64).optional().meta({
+      description:
+        'The name of the limit that caused a 429 or 503. The reference lists the names, and newer servers may add more.',
+      example: 'player_requests',
+    }),
     errors: boundedArray(fieldError, MAX_LISTED_ERRORS)
       .optional()
       .meta({ description: 'The invalid fields of the request.' }),

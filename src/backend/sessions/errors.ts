@@ -1,4 +1,5 @@
 import { OperatingError } from '../../base/errors.ts'
+import type { LimitName } from '../admission/admission.ts'
 import { type ActiveSession, describeSettings, type SessionSettings } from './session.ts'
 
 /** The session ID in a start request belongs to another user's session. */
@@ -22,6 +23,7 @@ export class ActiveSessionExistsError extends OperatingError {
 /** The region has no capacity for a new session. Nothing was written. */
 export class RegionFullError extends OperatingError {
   readonly code = 'region_full'
+  override readonly limit: LimitName = 'region_capacity'
 
   constructor(region: string) {
     super(`Region ${region} is at capacity. Send the request to the main server, or try again later.`)

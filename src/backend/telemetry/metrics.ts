@@ -1,5 +1,6 @@
 import { createRegistry, LATENCY_BUCKETS_SECONDS } from '../../platform/metrics-registry.ts'
 import { version } from '../../platform/version.ts'
+import { LIMIT_OWNERS } from '../admission/admission.ts'
 import type { ChangeMetrics } from '../live/change-events.ts'
 import type { ClientLabel } from '../live/client-labels.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
@@ -22,6 +23,7 @@ export type StoreOutcome = 'ok' | 'unavailable' | 'unknown' | 'rejected'
 export interface Metrics extends SessionEvents, StoreEvents, RegionEvents, ChangeMetrics {
   requestFinished(route: string, method: string, status: number, seconds: number): void
   storeOperationFinished(operation: string, outcome: StoreOutcome, seconds: number): void
+  readonly limitReached: (limit: string) => void
   readonly dataDiscarded: (kind: string) => void
   /** Registers the gauges that are read on each scrape. Call it only once. */
   observe(sources: GaugeSources): void
@@ -61,6 +63,13 @@ export function createMetrics(
     'method',
     'status',
   )
+  const rejections = counter(
+    'limit_rejections_total',
+    'Requests and moves that a limit rejected, and WebSockets that it closed, by the name of the limit.',
+    'limit',
+  )
+  // Prometheus cannot see the first increase of a series that did not exist before.
+  for (const limit of Object.keys(LIMIT_OWNERS)) rejections.inc({ limit }, 0)
   const starts = counter(
     'session_starts_total',
     'Session starts handled by this server, by outcome. See also gamemesh_forwarded_starts_total.',
@@ -120,6 +129,7 @@ export function createMetrics(
     startForwarded: (toRegion, result) => forwards.inc({ to_region: toRegion, result }),
     breakerChanged: (toRegion, state) => breakers.inc({ to_region: toRegion, state }),
     changeEventDropped: (kind) => droppedChanges.inc({ kind }),
+    limitReached: (limit) => rejections.inc({ limit }),
     dataDiscarded: (kind) => discards.inc({ kind }),
     storeOperationFinished: (operation, outcome, seconds) =>
       storeDuration.observe({ operation, outcome }, seconds),

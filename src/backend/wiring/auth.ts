@@ -6,15 +6,7 @@ import type { ComposeDeps } from './deps.ts'
 export type AuthFeature = ReturnType<typeof composeAuth>
 
 /** Builds the authentication and the rate limits that HTTP requests and WebSockets share. */
-export function composeAuth({
-  config,
-  runtime,
-  log,
-  credentials,
-  tokens,
-  playerTokens,
-  isLocked,
-}: ComposeDeps) {
+export function composeAuth({ config, runtime, credentials, tokens, playerTokens, isLocked }: ComposeDeps) {
   const access = new Access({
     credentials,
     tokens,
@@ -27,7 +19,7 @@ export function composeAuth({
   })
   return {
     access,
-    rateLimiter: new RateLimiter(runtime, log),
+    rateLimiter: new RateLimiter(runtime),
     /** Authenticates a token from a WebSocket message. Undefined if authentication is off. */
     identify:
       playerTokens &&

@@ -11,7 +11,16 @@ export type RequestsFeature = ReturnType<typeof composeRequests>
 
 /** Builds what the Express app shares with the WebSockets, which also accept moves. */
 export function composeRequests(
-  { config: { requestTimeoutMs }, loadShedder, saturation, metrics, tracer, runtime, log }: LimitedDeps,
+  {
+    config: { requestTimeoutMs },
+    loadShedder,
+    reportLimit,
+    saturation,
+    metrics,
+    tracer,
+    runtime,
+    log,
+  }: LimitedDeps,
   serverEvents: ServerEvents,
   { outageMonitor }: ClusterFeature,
   { appDeps: { matches, viewer }, followedTickets }: MatchmakingFeature,
@@ -21,6 +30,7 @@ export function composeRequests(
       metrics.requestFinished(route, method, status, seconds)
       serverEvents.emit('requestFinished', route, status, seconds)
     },
+    limitReached: reportLimit,
   }
   const pendingMoves = new PendingMoves({ outageMonitor, runtime })
   const moves = new Moves({

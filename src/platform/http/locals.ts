@@ -34,9 +34,9 @@ export interface RequestLocals {
   priority?: Priority
   /** Pays for a player's request by size. Like `timeoutMs`, set it before the first use of `context.deadline`. */
   budget?: ByteBudget | undefined
-  /**
-   * True if load shedding rejected the request. Shed requests are logged at debug level, to avoid adding to the load.
-   */
+  /** The name of the limit that rejected the request. */
+  limit?: string | undefined
+  /** True if the request was rejected for load. It is then logged at debug level, to avoid adding to that load. */
   wasShed?: boolean
   span?: Span | undefined
 }

@@ -9,6 +9,7 @@ export interface ProblemDocument {
   readonly detail: string
   readonly code: ProblemCode
   readonly request_id: string
+  readonly limit?: string
   readonly errors?: readonly FieldError[]
 }
 
@@ -214,7 +215,8 @@ export function toProblem(error: unknown, requestId: string): Problem {
   }
   const code = problemCode(error)
   const { detail, retryAfterSeconds: defaultSeconds } = problemKind(code)
-  const retryAfterSeconds = (error instanceof OperatingError && error.retryAfterSeconds) || defaultSeconds
+  const expected = error instanceof OperatingError ? error : undefined
+  const retryAfterSeconds = expected?.retryAfterSeconds ?? defaultSeconds
   const rejection = error instanceof RequestRejectedError ? error : undefined
   return {
     headers: {
@@ -224,6 +226,7 @@ export function toProblem(error: unknown, requestId: string): Problem {
     },
     document: {
       ...createProblemDocument(code, requestId, rejection?.message ?? detail ?? errorMessage(error)),
+      ...(expected?.limit !== undefined && { limit: expected.limit }),
       ...(rejection?.errors && { errors: rejection.errors }),
     },
   }

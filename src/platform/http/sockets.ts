@@ -26,6 +26,8 @@ export interface SocketListener {
   message(text: string): void | Promise<void>
   /** Called when the client responds to a ping. */
   pong(): void
+  /** Called when the socket is being closed for sending too many frames. */
+  flooded?(): void
   closed(): void
 }
 
@@ -54,6 +56,7 @@ export function guardedAccept(runtime: Runtime, accept: AcceptSocket): AcceptSoc
     return {
       message: (text) => guard(() => listener?.message(text)),
       pong: () => guard(() => listener?.pong()),
+      flooded: () => guard(() => listener?.flooded?.()),
       closed: () => runGuarded(runtime, () => listener?.closed()),
     }
   }

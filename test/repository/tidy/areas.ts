@@ -12,7 +12,9 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/mesh-node/', 3],
   // Every domain's store port can throw these errors.
   ['src/backend/storage/errors.ts', 3.9],
-  // Every domain can read the server's load.
+  // Every domain can name a limit, use a deadline, and read the server's load.
+  ['src/backend/admission/admission.ts', 3.9],
+  ['src/backend/admission/deadlines.ts', 3.9],
   ['src/backend/admission/server-load.ts', 3.9],
   ['src/backend/sessions/', 4],
   ['src/backend/players/', 4.1],

@@ -175,7 +175,7 @@ export class FakeDeps {
       allowedHosts: [],
       trustedProxies: 0,
       access: new Access({ credentials: clusterCredentials(), clock: runtime, region, isLocal: true }),
-      rateLimiter: new RateLimiter(runtime, log),
+      rateLimiter: new RateLimiter(runtime),
       loadShedder,
       newcomers: new Newcomers({ saturation: { isSaturated: false }, pendingMoves, tickets: undefined }),
       acceptWebSocket: acceptSimSocket,

@@ -256,7 +256,7 @@ export function createCluster(
     }
     const playerFeed = new PlayerFeed(feed, userId, {
       moves: NO_MOVES,
-      rateLimiter: new RateLimiter(runtime, silentLogger),
+      rateLimiter: new RateLimiter(runtime),
       watchers,
       viewer,
       runtime,

@@ -1,4 +1,4 @@
-import { PLAYER_REQUESTS, type RateLimiter } from '#src/backend/admission/rate-limiter.ts'
+import { type RateLimiter, REQUESTS } from '#src/backend/admission/rate-limiter.ts'
 import type { Caller } from '#src/platform/http/callers.ts'
 
 export function tryCharge(limiter: RateLimiter, caller: Caller, units: number): boolean {
@@ -12,7 +12,7 @@ export function tryCharge(limiter: RateLimiter, caller: Caller, units: number): 
 
 /** Spends an address's units through as many guests as that takes. */
 export function chargeNetwork(limiter: RateLimiter, guestNetwork: string, units: number): void {
-  const { burstUnits } = PLAYER_REQUESTS
+  const { burstUnits } = REQUESTS.player
   for (let left = units; left > 0; left -= burstUnits) {
     const guest = { kind: 'player', userId: `neighbor-${left}`, expiresAtMs: 0, guestNetwork } as const
     limiter.charge(guest, Math.min(left, burstUnits))

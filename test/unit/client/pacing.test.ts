@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
-import { parsingCost, PLAYER_REQUESTS, readingCost } from '#src/backend/admission/rate-limiter.ts'
+import { parsingCost, readingCost, REQUESTS } from '#src/backend/admission/rate-limiter.ts'
 import { TokenBuckets } from '#src/base/token-buckets.ts'
 import { MAX_BEST_PLAYERS } from '#src/backend/players/player.ts'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
@@ -56,7 +56,7 @@ it.each<[string, object | undefined, (frame: number) => 'top' | string[]]>([
   const messages = sentMessages()
   // Two tabs that send the same messages at the same moments fit in the server's limit.
   let nowMs = 0
-  const limiter = new TokenBuckets({ monotonicNowMs: () => nowMs }, PLAYER_REQUESTS)
+  const limiter = new TokenBuckets({ monotonicNowMs: () => nowMs }, REQUESTS.player)
   for (const { text, atMs } of socket.sent) {
     nowMs = atMs
     expect(limiter.tryCharge('ann', 2 * messageCost(text))).toBe(true)

@@ -11,10 +11,10 @@ import {
   type RequestLogDeps,
   requestRecorder,
 } from '../../../platform/http/middleware/request-log.ts'
+import { MAX_MOVE_WAIT_MS } from '../../admission/deadlines.ts'
 import type { MoveOutcome, SocketMove } from '../../live/player-feed.ts'
 import type { MatchService } from '../../matches/match-service.ts'
 import type { Match } from '../../matches/match.ts'
-import { MAX_MOVE_WAIT_MS } from '../../matches/writes/limits.ts'
 import { matchParams, moveMessage, moveRequest } from '../../schemas/match-requests.ts'
 import { type MatchViewer, memberMatchView } from '../../schemas/match-views.ts'
 import { memberId, parseBody } from '../validation/match-request.ts'
@@ -98,7 +98,7 @@ export class Moves {
   #apply(parse: () => ParsedMove, locals: RequestLocals, isDisconnected: () => boolean): Promise<Match> {
     const { matches, loadShedder, pendingMoves } = this.#deps
     const waitForShedder = (priority: MovePriority) =>
-      priority === 'low' ? loadShedder.admitWhenIdle(locals) : loadShedder.admit(locals, isDisconnected)
+      priority === 'low' ? loadShedder.admitWhenIdle() : loadShedder.admit(locals, isDisconnected)
 
     return this.#gate.run(locals.caller, waitForShedder, async (isOnlyMove) => {
       const body = parse()
@@ -122,7 +122,7 @@ export class Moves {
       // Only a player's first move in flight may wait for long. Otherwise, 100 guests could queue 500 moves per second.
       if (!isOnlyMove) return matches.move(body.match_id, move, locals.context)
 
-      const admit = () => loadShedder.admitMove(locals, isDisconnected, { skipsBacklog: hasPriority })
+      const admit = () => loadShedder.admitMove(isDisconnected, { skipsBacklog: hasPriority })
       return pendingMoves.add(
         body.match_id,
         move,

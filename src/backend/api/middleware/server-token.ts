@@ -2,9 +2,9 @@ import type { Request, RequestHandler } from 'express'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { TokenBuckets } from '../../../base/token-buckets.ts'
 import { unauthorized } from '../../../platform/http/callers.ts'
-import { RequestRejectedError } from '../../../platform/http/problems.ts'
+import { LimitError } from '../../admission/admission.ts'
 import { BEARER_PREFIX } from '../../auth/access.ts'
-import { PLAYER_REQUESTS } from '../../admission/rate-limiter.ts'
+import { REQUESTS } from '../../admission/rate-limiter.ts'
 import { isIssuedFor, isServerToken } from '../../matches/hosting/tokens.ts'
 
 /** Returns the request's bearer token if it has the format of a game server's `server_token`. */
@@ -18,7 +18,7 @@ export function getServerToken({ headers: { authorization = '' } }: Request): st
  * here, and each real token has its own rate limit. The match service checks whether the token is still current.
  */
 export function allowServerToken(tokenKey: string, clock: Pick<Runtime, 'monotonicNowMs'>) {
-  const limiter = new TokenBuckets(clock, PLAYER_REQUESTS)
+  const limiter = new TokenBuckets(clock, REQUESTS.player)
 
   return (allow: RequestHandler): RequestHandler =>
     (req, res, next) => {
@@ -28,7 +28,11 @@ export function allowServerToken(tokenKey: string, clock: Pick<Runtime, 'monoton
       if (!isIssuedFor(tokenKey, String(req.params['match_id']).toLowerCase(), token))
         throw unauthorized('The server token is not valid for this match.')
       if (!limiter.tryCharge(token, 1))
-        throw new RequestRejectedError('rate_limited', 'This game server is sending too many requests.')
+        throw new LimitError(
+          'rate_limited',
+          'game_server_requests',
+          'This game server is sending too many requests.',
+        )
       return next()
     }
 }

@@ -1,5 +1,4 @@
 import type { Router } from 'express'
-import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { createRouter, methodNotAllowed, sendSerializedJson } from '../../../platform/http/express.ts'
 import { logQuietly } from '../../../platform/http/middleware/request-log.ts'
@@ -19,7 +18,6 @@ export interface SpectatorsRouterDeps extends Pick<
 > {
   readonly spectators: Pick<SpectatorCache, 'poll'>
   readonly runtime: Runtime
-  readonly log: Logger
 }
 
 export function spectatorsRouter({
@@ -29,14 +27,13 @@ export function spectatorsRouter({
   newcomers,
   rateLimiter,
   runtime,
-  log,
 }: SpectatorsRouterDeps): Router {
   // Polls have their own rate limits, so that an audience cannot use up those of the players at its address.
   const { allowStrictly, charge } = createMiddleware({
     access,
     loadShedder,
     newcomers,
-    rateLimiter: new RateLimiter(runtime, log),
+    rateLimiter: new RateLimiter(runtime),
   })
   const allowSpectator = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()

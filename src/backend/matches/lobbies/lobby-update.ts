@@ -1,4 +1,4 @@
-import { MatchRejectedError } from '../errors.ts'
+import { MatchLimitError, MatchRejectedError } from '../errors.ts'
 import { checkHost } from '../match-access.ts'
 import type { LobbyMatch, Match, Member } from '../match.ts'
 import { findMember, updateMember } from '../roster.ts'
@@ -84,7 +84,7 @@ function chargeUpdate({ lobbyUpdate }: Member, nowMs: number): number {
   // A time from a server whose clock is far ahead must not block the member.
   if (usedMs > 2 * burstMs) return nowMs + burstMs
 
-  throw new MatchRejectedError('rate_limited', 'The player is changing the lobby too often. Wait a second.')
+  throw new MatchLimitError('lobby_updates', 'The player is changing the lobby too often. Wait a second.')
 }
 
 function countProfileChange(match: LobbyMatch): LobbyMatch {

@@ -1,13 +1,11 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
+import { TokenBucket } from '../../../base/token-buckets.ts'
 import type { Run } from './rules-runner.ts'
 
 export const TIMEOUT_MS = 250
 export const SUSPENSION_MS = 10_000
 
-/**
- * Longer calls add to the queue's debt, as do all calls of a heavy caller.
- * This is also the time limit while that debt is high.
- */
+/** Longer calls add to the queue's debt, as do all of a heavy caller's. This is the time limit while that is high. */
 export const SLOW_MS = 20
 /** The shares of the server's time that a queue's slow calls, and all calls of one caller, can take. */
 export const QUEUE_SHARE = 0.25
@@ -31,27 +29,14 @@ const MEMORY_MS = 60_000
 const FORGET_AFTER_MS = 5 * 60_000
 const MAX_CALLERS = 10_000
 
-/** Time that was used, and that is paid off at a fixed share of the elapsed time. */
-class Debt {
-  readonly #share: number
-  #paidOffAtMs = -Infinity
-
-  constructor(share: number) {
-    this.#share = share
-  }
-
-  at(nowMs: number): number {
-    return Math.max(0, this.#paidOffAtMs - nowMs) * this.#share
-  }
-
-  add(ms: number, nowMs: number): void {
-    this.#paidOffAtMs = Math.max(this.#paidOffAtMs, nowMs) + ms / this.#share
-  }
+/** Counts the milliseconds that were used, and pays them off at a fixed share of the elapsed time. */
+function createDebt(share: number): TokenBucket {
+  return new TokenBucket({ burstUnits: 0, msPerUnit: 1 / share })
 }
 
 interface CallerHistory {
-  readonly debt: Debt
-  readonly heavyDebt: Debt
+  readonly debt: TokenBucket
+  readonly heavyDebt: TokenBucket
   timedOutAtMs: number
   calledAtMs: number
   /** The CPU time of consecutive interrupted calls. On a busy machine, an endless loop gets only a little per call. */
@@ -60,7 +45,7 @@ interface CallerHistory {
 
 /** A caller whose last call used up its limit is heavy until one of its calls finishes. */
 function isHeavy({ heavyDebt, interruptedCpuMs }: CallerHistory, nowMs: number): boolean {
-  return interruptedCpuMs >= SLOW_MS / 2 || heavyDebt.at(nowMs) >= HEAVY_BURST_MS
+  return interruptedCpuMs >= SLOW_MS / 2 || heavyDebt.usedUnits(nowMs) >= HEAVY_BURST_MS
 }
 
 /**
@@ -69,23 +54,23 @@ function isHeavy({ heavyDebt, interruptedCpuMs }: CallerHistory, nowMs: number):
  */
 export class TimeBudget {
   readonly #clock: Pick<Runtime, 'monotonicNowMs'>
-  readonly #debt: Debt
+  readonly #debt: TokenBucket
   readonly #callers = new Map<string, CallerHistory>()
   #overloadedAtMs = -Infinity
 
   constructor(clock: Pick<Runtime, 'monotonicNowMs'>, queueShare = QUEUE_SHARE) {
     this.#clock = clock
-    this.#debt = new Debt(queueShare)
+    this.#debt = createDebt(queueShare)
   }
 
   /** The time limit of the next call. A short limit finds new offenders cheaply, while ordinary calls still succeed. */
   get limitMs(): number {
-    return this.#debt.at(this.#clock.monotonicNowMs()) < MAX_DEBT_MS.heavy ? TIMEOUT_MS : SLOW_MS
+    return this.#debt.usedUnits(this.#clock.monotonicNowMs()) < MAX_DEBT_MS.heavy ? TIMEOUT_MS : SLOW_MS
   }
 
   /** True if one more timeout would affect no other caller. */
   get canAffordTimeout(): boolean {
-    return this.#debt.at(this.#clock.monotonicNowMs()) < MAX_DEBT_MS.timedOut
+    return this.#debt.usedUnits(this.#clock.monotonicNowMs()) < MAX_DEBT_MS.timedOut
   }
 
   isSuspended(caller: string): boolean {
@@ -105,7 +90,7 @@ export class TimeBudget {
 
     const nowMs = this.#clock.monotonicNowMs()
     const hasTimedOut = nowMs - history.timedOutAtMs < MEMORY_MS
-    return !hasTimedOut && history.heavyDebt.at(nowMs) < HEAVY_BURST_MS
+    return !hasTimedOut && history.heavyDebt.usedUnits(nowMs) < HEAVY_BURST_MS
   }
 
   /** True if a caller who did nothing wrong was rejected, and may not have retried yet. */
@@ -116,11 +101,11 @@ export class TimeBudget {
   /** Returns false if the call is throttled. Throttling a light caller sets `isOverloaded`. */
   admit(caller: string): boolean {
     const nowMs = this.#clock.monotonicNowMs()
-    const debtMs = this.#debt.at(nowMs)
+    const debtMs = this.#debt.usedUnits(nowMs)
 
     const history = this.#callers.get(caller)
     if (history) {
-      if (this.isSuspended(caller) || history.debt.at(nowMs) >= MAX_CALLER_DEBT_MS) return false
+      if (this.isSuspended(caller) || history.debt.usedUnits(nowMs) >= MAX_CALLER_DEBT_MS) return false
       if (nowMs - history.timedOutAtMs < MEMORY_MS) return this.canAffordTimeout
       if (isHeavy(history, nowMs)) return debtMs < MAX_DEBT_MS.heavy
     }
@@ -143,13 +128,13 @@ export class TimeBudget {
 
     const nowMs = this.#clock.monotonicNowMs()
     const history = this.#remember(caller, nowMs)
-    history.debt.add(spentMs, nowMs)
-    if (spentMs >= NEGLIGIBLE_MS) history.heavyDebt.add(cpuMs + reloadMs, nowMs)
+    history.debt.charge(spentMs, nowMs)
+    if (spentMs >= NEGLIGIBLE_MS) history.heavyDebt.charge(cpuMs + reloadMs, nowMs)
     history.interruptedCpuMs = isInterrupted ? history.interruptedCpuMs + cpuMs : 0
 
     // A busy machine also interrupts fast calls. If they added to the debt, the short limit would never be lifted.
     const isSlow = !isInterrupted && spentMs >= SLOW_MS
-    if (isSlow || isHeavy(history, nowMs)) this.#debt.add(spentMs, nowMs)
+    if (isSlow || isHeavy(history, nowMs)) this.#debt.charge(spentMs, nowMs)
 
     if (limitMs === TIMEOUT_MS && history.interruptedCpuMs >= TIMEOUT_MS / 2) {
       history.interruptedCpuMs = 0
@@ -160,8 +145,8 @@ export class TimeBudget {
   /** Also forgets the callers that have been idle for long, and the least recent one if there are too many. */
   #remember(caller: string, nowMs: number): CallerHistory {
     const history = this.#callers.get(caller) ?? {
-      debt: new Debt(CALLER_SHARE),
-      heavyDebt: new Debt(HEAVY_SHARE),
+      debt: createDebt(CALLER_SHARE),
+      heavyDebt: createDebt(HEAVY_SHARE),
       timedOutAtMs: -Infinity,
       calledAtMs: nowMs,
       interruptedCpuMs: 0,

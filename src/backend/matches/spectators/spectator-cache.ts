@@ -1,5 +1,5 @@
 import type { ByteBudget } from '../../../base/byte-budget.ts'
-import { OverloadedError } from '../../../base/errors.ts'
+import { LimitError } from '../../admission/admission.ts'
 import { type MatchConfigs, MAX_VIEW_BYTES } from '../match-config.ts'
 import {
   READ_INTERVAL_MS,
@@ -16,7 +16,11 @@ const MAX_BYTES = MAX_SPECTATED_MATCHES * (MAX_VIEW_BYTES + 16 * 1024)
 const MIN_IDLE_MS = 2.5 * READ_INTERVAL_MS
 const MAX_IDLE_MS = 30_000
 
-const FULL = new OverloadedError('spectators are watching too many matches on this server; retry later')
+const FULL = new LimitError(
+  'overloaded',
+  'spectated_matches',
+  'spectators are watching too many matches on this server; retry later',
+)
 
 /** The match IDs that this server's spectators poll, including the IDs that have no match. */
 export class SpectatorCache {

@@ -1,6 +1,6 @@
 import { between } from '../../../base/rng.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
-import { MatchRejectedError } from '../errors.ts'
+import { MatchLimitError } from '../errors.ts'
 import { TIMER_GRACE_MS } from './catch-up.ts'
 
 /**
@@ -8,8 +8,6 @@ import { TIMER_GRACE_MS } from './catch-up.ts'
  * long after the store has recovered. Overlapping is safe, because every write is conditional.
  */
 export const MAX_LOCK_MS = 2_000
-/** Clients keep trying for two minutes, so a move that reaches this limit still gets another attempt. */
-export const MAX_MOVE_WAIT_MS = 60_000
 const OVERLOAD_RETRY_MS = { min: 250, max: 1_000 }
 const BACKOFF_STEP_MS = 20
 /** A longer wait could let another server's timer overtake a move that was in time. */
@@ -30,9 +28,9 @@ export function checkQueueLimit(queue: Iterable<Queued>, { userId }: Queued): vo
   if (length >= (userId === undefined ? MAX_QUEUED_BY_OTHERS : MAX_QUEUED_PER_PLAYER)) throw tooManyQueued()
 }
 
-export function tooManyQueued(): MatchRejectedError {
-  return new MatchRejectedError(
-    'rate_limited',
+export function tooManyQueued(): MatchLimitError {
+  return new MatchLimitError(
+    'pending_changes',
     'Too many requests for this ticket or match are pending. Send one at a time.',
   )
 }

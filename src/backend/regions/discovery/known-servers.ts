@@ -1,4 +1,5 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
+import { LimitError } from '../../admission/admission.ts'
 import { RegistrationRejectedError } from '../errors.ts'
 import { serverKey, type RegionInstance, type RegionRegistration } from '../region.ts'
 import type { ServerDescriptor, ServerLease } from './server-registry.ts'
@@ -88,8 +89,9 @@ export class KnownServers {
     for (const [other] of replacedEntries) this.#removeEntry(other)
     const knownEntry = this.#entries.get(key)
     if (!knownEntry && !this.#makeRoom()) {
-      throw new RegistrationRejectedError(
+      throw new LimitError(
         'registry_full',
+        'known_servers',
         `the registry is full (${MAX_KNOWN_SERVERS} servers); stop unused servers and retry after their entries expire`,
       )
     }

@@ -6,7 +6,7 @@ import { OutcomeUnknownError, StoreUnavailableError } from '../../storage/errors
 import type { SessionService } from '../../sessions/session-service.ts'
 import type { StartResult } from '../../sessions/decide.ts'
 import type { Breakers } from './breakers.ts'
-import { NoRegionError } from '../errors.ts'
+import { AllRegionsFullError, NoRegionError } from '../errors.ts'
 import type { RankedServer } from '../placement/place.ts'
 import type { Placer } from '../placement/placer.ts'
 import type {
@@ -120,7 +120,7 @@ export class StartDispatcher {
         `no region can accept the session (servers available: ${ranked.length}, tried: ${attempts}); see GET /api/regions`,
       )
     } catch (cause) {
-      const error = cause instanceof RegionFullError ? new NoRegionError(AT_CAPACITY, { cause }) : cause
+      const error = cause instanceof RegionFullError ? new AllRegionsFullError(AT_CAPACITY, { cause }) : cause
       throw mayHaveSucceeded && impliesNoWrite(error) ? outcomeUnknown(error) : error
     }
   }

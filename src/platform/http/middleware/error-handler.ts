@@ -1,5 +1,5 @@
 import type { ErrorRequestHandler, Response } from 'express'
-import { errorMessage, isError, OverloadedError } from '../../../base/errors.ts'
+import { errorMessage, isError } from '../../../base/errors.ts'
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import { PROBLEM_TYPE } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
@@ -47,9 +47,11 @@ export function handleError(
 ): Problem {
   const { requestId, log } = locals.context
   const { headers, document } = toProblem(error, requestId)
-  const { code, status } = document
+  const { code, status, limit } = document
+  // A queue also drops the request of a client that has left, which says nothing about its limit.
+  if (!isDisconnected) locals.limit = limit
   // A server that is overloaded or stopping rejects thousands of requests, which must not flood its log.
-  if (error instanceof OverloadedError || code === 'shutting_down') locals.wasShed = true
+  if (code === 'overloaded' || code === 'shutting_down') locals.wasShed = true
   if (code === 'internal') {
     const stack = isError(error) ? error.stack : undefined
     log.error('request failed with an unexpected error', { error: errorMessage(error), stack })

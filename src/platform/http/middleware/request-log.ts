@@ -1,5 +1,5 @@
 import type { RequestHandler } from 'express'
-import type { Logger } from '../../../base/logger-port.ts'
+import type { LogFields, Logger } from '../../../base/logger-port.ts'
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import { getHeader } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
@@ -15,6 +15,8 @@ export interface RequestLogDeps {
 export interface RequestEvents {
   /** `route` is a route template or `unmatched`. `method` is a standard HTTP method or `other`. */
   requestFinished(route: string, method: string, status: number, seconds: number): void
+  /** `fields` are those of the request's log line. */
+  limitReached?(limit: string, fields: LogFields): void
 }
 
 /** The status to log when the client disconnects before the response is sent. It follows the nginx convention. */
@@ -36,10 +38,7 @@ export function requestLog(deps: RequestLogDeps): RequestHandler {
   }
 }
 
-/**
- * Lowers the log level to debug and disables tracing. Use it for frequently called routes, such as probes and
- * heartbeats.
- */
+/** Lowers the log level to debug and disables tracing. Use it for frequent requests, such as probes and heartbeats. */
 export const logQuietly: RequestHandler = (_req, res, next) => {
   res.locals.logging = 'quiet'
   next()
@@ -64,7 +63,7 @@ function startTiming(
   // Read the address now, because it is unavailable after the socket closes.
   const { remoteAddress } = req.socket
   return (status) => {
-    const { caller, span, logging } = locals
+    const { caller, span, logging, limit } = locals
     const ms = runtime.monotonicNowMs() - startedAtMs
     const method = STANDARD_METHODS.has(req.method) ? req.method : 'other'
     const path = routeName(req, locals)
@@ -79,6 +78,7 @@ function startTiming(
       method,
       path,
       status,
+      limit,
       ms: Math.round(ms * 100) / 100,
       request_id: locals.context.requestId,
       user_id: caller.kind === 'player' ? caller.userId : locals.userId,
@@ -93,6 +93,7 @@ function startTiming(
         : undefined,
       trace_id: span?.traceId,
     }
+    if (limit !== undefined) events?.limitReached?.(limit, fields)
     if (isQuiet) log.debug('request', fields)
     else if (!isAudited && canBeFlooded(locals, status)) budget.info('request', fields)
     else log.info('request', fields)

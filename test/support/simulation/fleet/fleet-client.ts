@@ -40,7 +40,7 @@ const KEY_REUSE_SHARE = 0.4
  */
 const PLAYS_SHARE = 0.7
 /** Leaves room for the requests that the network repeats. */
-const MAX_GUEST_STARTS = (STORED.sessions.perGuest.burstUnits * 2) / 3
+const MAX_GUEST_STARTS = (STORED.sessions.player.burstUnits * 2) / 3
 
 /**
  * A simulated game client. It starts, renews, ends and reads sessions, and retries requests whose outcome is unknown.

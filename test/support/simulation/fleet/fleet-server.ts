@@ -385,6 +385,7 @@ const noMetrics: Metrics = {
   startForwarded: () => {},
   breakerChanged: () => {},
   changeEventDropped: () => {},
+  limitReached: () => {},
   dataDiscarded: () => {},
   storeOperationFinished: () => {},
   observe: () => {},

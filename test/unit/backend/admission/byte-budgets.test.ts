@@ -1,5 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { ACCOUNT_KIB, WINDOWS } from '#src/backend/admission/byte-budgets.ts'
+import { KIB_RATES, WINDOWS } from '#src/backend/admission/byte-budgets.ts'
 import { FREE_FIRST_VIEWS } from '#src/backend/admission/rate-limiter.ts'
 import { MAX_RULES_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import { MAX_OPEN_SEATS } from '#src/backend/matches/async/async-match.ts'
@@ -31,7 +31,7 @@ function useUpBudget(server: Server, userId: string, { isGuest = false } = {}): 
     expiresAtMs: 0,
     ...(isGuest && { guestNetwork: '127.0.0.1' }),
   } as const
-  server.appDeps.rateLimiter.openBudget(caller)?.payForResponse(ACCOUNT_KIB.burstUnits * 1024 + MIB)
+  server.appDeps.rateLimiter.openBudget(caller)?.payForResponse(KIB_RATES.player.burstUnits * 1024 + MIB)
 }
 
 /** Makes 25 requests per second. Returns the bytes per second that the server reads or sends, whichever is more. */

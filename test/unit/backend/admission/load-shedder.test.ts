@@ -2,9 +2,9 @@ import { setTimeout } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
 import type { Response } from 'express'
 import { serveInMemory, type SimRequest } from '#support/simulation/world/sim-http.ts'
+import { MAX_DOWNLOAD_WAIT_MS } from '#src/backend/admission/deadlines.ts'
 import {
   LoadShedder,
-  MAX_DOWNLOAD_WAIT_MS,
   MAX_DOWNLOADS_UNDER_LOAD,
   MAX_QUEUE_LENGTH,
   MAX_SOCKETS_PER_TURN,
@@ -15,7 +15,7 @@ import { testApp, testDeps, TIMEOUT_MS } from '../../platform/http/test-app.ts'
 const OVERLOADED = {
   status: 503,
   headers: { 'retry-after': '1' },
-  body: expect.stringContaining('"code":"overloaded"'),
+  body: expect.stringMatching(/"code":"overloaded".*"limit":"(request|download)_queue"/),
 }
 
 /** A server on which each turn of the event loop takes `turnMs`. Its routes never respond. */
@@ -35,7 +35,7 @@ function createServer(turnMs = 1) {
       (_req, res) => void downloads.push(res),
     )
     routes.get('/high', (_req, res) =>
-      shedder.admitMove(res.locals, () => false, { skipsBacklog: true }).then(() => res.json(started.length)),
+      shedder.admitMove(() => false, { skipsBacklog: true }).then(() => res.json(started.length)),
     )
     routes.use((req, res, next) => {
       res.locals.isForwarded = req.path === '/forwarded'
@@ -171,10 +171,10 @@ describe('the queue', () => {
     },
   )
 
-  it('[HTTP-44] rejects a request immediately when the queue is full, and logs one warning', async () => {
+  it('[HTTP-44] rejects a request immediately when the queue is full', async () => {
     const { send, logLines } = createServer()
     expect(await Promise.all(send(MAX_QUEUE_LENGTH + 2).slice(-2))).toMatchObject([OVERLOADED, OVERLOADED])
-    expect(logLines().filter(({ level }) => level !== 'debug')).toMatchObject([{ level: 'warn' }])
+    expect(logLines().filter(({ level }) => level !== 'debug')).toEqual([])
   })
 })
 

@@ -100,7 +100,7 @@ function createServer({ stateKib = 1, queue = {} }: { stateKib?: number; queue?:
   async function startMatches(callers: readonly (Caller & { userId: string })[]) {
     const matchIds: string[] = []
     for (const caller of callers) {
-      appDeps.rateLimiter.tryAddSocket(caller, Infinity)
+      appDeps.rateLimiter.addSocket(caller, Infinity)
       matchIds.push(await startMatch(caller.userId))
     }
     await server.advance(500)

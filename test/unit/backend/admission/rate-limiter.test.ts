@@ -1,15 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import { RateLimiter } from '#src/backend/admission/rate-limiter.ts'
-import { silentLogger } from '#src/base/logger-port.ts'
 import { clientNetwork } from '#src/platform/http/client-network.ts'
-import { recordingLogger } from '#support/recording-logger.ts'
 import { chargeNetwork, tryCharge } from '#support/backend/rate-limits.ts'
 
 const LIMITED = 'too many new guests'
 
 function exhaustedBy(address: string, monotonicNowMs = () => 0): RateLimiter {
-  const limiter = new RateLimiter({ monotonicNowMs }, silentLogger)
+  const limiter = new RateLimiter({ monotonicNowMs })
   for (let count = 0; count < 300; count++) limiter.chargeNewGuest(address)
   return limiter
 }
@@ -72,14 +70,16 @@ describe('the guests at one address', () => {
 
   function createLimiter() {
     const clock = { nowMs: 0, monotonicNowMs: () => clock.nowMs }
-    const { log, lines } = recordingLogger()
-    return { limiter: new RateLimiter(clock, log), clock, lines }
+    return { limiter: new RateLimiter(clock), clock }
   }
 
   it('[ACC-666] can be 300 players who arrive, play and reconnect at once', () => {
     const { limiter, clock } = createLimiter()
     const connectAll = () =>
-      school.every((one) => tryCharge(limiter, one, 30) && limiter.tryAddSocket(one, 2_400))
+      school.every((one) => {
+        limiter.addSocket(one, 2_400)
+        return tryCharge(limiter, one, 30)
+      })
     expect(connectAll()).toBe(true)
 
     for (clock.nowMs = 1_000; clock.nowMs <= 60_000; clock.nowMs += 1_000)
@@ -107,19 +107,12 @@ describe('the guests at one address', () => {
 
   it('[ACC-666] each earn a reserve, but only while they are connected', () => {
     const { limiter, clock } = createLimiter()
-    for (const id of [1, 2]) limiter.tryAddSocket(guest(id), 100)
+    for (const id of [1, 2]) limiter.addSocket(guest(id), 100)
     clock.nowMs = 1_000
     limiter.removeSocket(guest(2))
-    limiter.tryAddSocket(guest(3), 100)
+    limiter.addSocket(guest(3), 100)
 
     chargeNetwork(limiter, 'school', 10_000)
     expect([1, 1, 2, 3].map((id) => tryCharge(limiter, guest(id), 2))).toEqual([true, false, false, false])
-  })
-
-  it('[ACC-666] cause one warning per minute, which mentions TRUST_PROXY', () => {
-    const { limiter, clock, lines } = createLimiter()
-    for (; clock.nowMs <= 60_000; clock.nowMs += 10_000)
-      for (const one of school) tryCharge(limiter, one, 100)
-    expect(lines).toEqual([expect.stringContaining('TRUST_PROXY'), expect.stringContaining('school')])
   })
 })

@@ -1,10 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import { AdaptiveLimit, INITIAL_LIMIT, MIN_LIMIT } from '#src/backend/admission/adaptive-limit.ts'
 import { MAX_QUEUED_CALLS, StoreLimit } from '#src/backend/admission/store-limit.ts'
-import { OverloadedError } from '#src/base/errors.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { type Priority, withDeadline, within } from '#src/base/runtime-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
+
+const SHED = expect.objectContaining({ code: 'overloaded', limit: 'store_queue' })
 
 const TIMEOUT_MS = 5_000
 
@@ -73,7 +74,7 @@ describe('the queue', () => {
     await advance(TIMEOUT_MS / 2)
     expect(limit.count('queued')).toContainEqual(['low', 2])
     await finishOne()
-    expect(await results).toEqual([expect.any(OverloadedError), expect.any(OverloadedError)])
+    expect(await results).toEqual([SHED, SHED])
     expect(started).toEqual([])
     expect(Object.fromEntries(limit.count('shed'))).toEqual({ move: 0, high: 0, normal: 0, low: 2 })
     expect([limit.isOverloaded, limit.isSheddingHighPriority, warnings.length]).toEqual([true, false, 1])
@@ -114,7 +115,7 @@ describe('the queue', () => {
   it('[LOAD-3] is bounded for each priority separately', async () => {
     const { limit, call } = fullLimit()
     for (let index = 0; index < MAX_QUEUED_CALLS; index++) void call('poll', 'low')
-    expect(await call('poll', 'low')).toBeInstanceOf(OverloadedError)
+    expect(await call('poll', 'low')).toEqual(SHED)
     void call('keep-alive', 'high')
     expect(Object.fromEntries(limit.count('queued'))).toEqual({
       move: 0,

@@ -11,7 +11,7 @@ const identify = (userId: string, guestNetwork = '') =>
 const LIMITED = { code: 4429, reason: expect.stringContaining('at this address') }
 
 async function guestFeeds(allowsGuests = true) {
-  const rateLimiter = new RateLimiter({ monotonicNowMs: () => 0 }, silentLogger)
+  const rateLimiter = new RateLimiter({ monotonicNowMs: () => 0 })
   const { connect, advance, feeds, sessionId, withTimeout } = await createFeeds({
     identify,
     allowsGuests,

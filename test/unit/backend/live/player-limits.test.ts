@@ -1,6 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
 import { RateLimiter } from '#src/backend/admission/rate-limiter.ts'
-import { silentLogger } from '#src/base/logger-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { type Client, createFeeds, USER } from '#support/backend/feeds-fixture.ts'
 import { tryCharge } from '#support/backend/rate-limits.ts'
@@ -56,7 +55,10 @@ describe('the rate limit of one player', () => {
       return client.closed
     })
     expect(accepted).toBe(expected)
-    expect(turns[accepted]?.closed).toEqual({ code: 4429, reason: expect.stringContaining('rate limit') })
+    expect(turns[accepted]?.closed).toEqual({
+      code: 4429,
+      reason: expect.stringMatching(/^player_requests: /),
+    })
   })
 
   it('[HTTP-45] absorbs the burst of messages after a five-second network stall', async () => {
@@ -91,7 +93,7 @@ describe('the rate limit of one player', () => {
 
   it('[HTTP-45] allows a burst of 100 units and then 50 per second, regardless of other players', async () => {
     const { runtime, advance } = manualRuntime()
-    const limiter = new RateLimiter(runtime, silentLogger)
+    const limiter = new RateLimiter(runtime)
     const drain = (userId: string) =>
       Array.from({ length: 200 }).filter(() => tryCharge(limiter, identify(userId), 1)).length
     expect([drain('ann'), drain('bob')]).toEqual([100, 100])

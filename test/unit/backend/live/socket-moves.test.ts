@@ -1,5 +1,5 @@
 import { describe, expect, it, jest } from '@jest/globals'
-import { MAX_MOVE_WAIT_MS } from '#src/backend/matches/writes/limits.ts'
+import { MAX_MOVE_WAIT_MS } from '#src/backend/admission/deadlines.ts'
 import type { Caller } from '#src/platform/http/callers.ts'
 import type { RequestLocals } from '#src/platform/http/locals.ts'
 import { REQUESTS_PER_TURN } from '#src/backend/admission/load-shedder.ts'

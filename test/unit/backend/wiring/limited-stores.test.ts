@@ -115,7 +115,7 @@ describe('a store call', () => {
   })
 })
 
-it('[LOAD-3, LOAD-4, LOAD-6] a server whose store is overloaded responds with 503, stays ready and reports the overload', async () => {
+it('[LOAD-3, LOAD-4, LOAD-6, LOAD-2391] a server whose store is overloaded responds with 503, stays ready and reports the overload', async () => {
   const { app, appDeps, store, advance, lines } = newMain()
   store.find = () => new Promise(() => {})
   const { runtime, log, sessions } = appDeps
@@ -131,11 +131,16 @@ it('[LOAD-3, LOAD-4, LOAD-6] a server whose store is overloaded responds with 50
   expect(await start).toMatchObject({
     status: 503,
     headers: { 'retry-after': '1' },
-    body: { code: 'overloaded' },
+    body: { code: 'overloaded', limit: 'store_queue' },
   })
   const text = await metrics()
   expect(text).toContain('gamemesh_store_calls_shed_total{priority="normal",server_region="main"} 1')
+  expect(text).toContain('gamemesh_limit_rejections_total{limit="store_queue",server_region="main"} 1')
+  expect(text).toContain('gamemesh_limit_rejections_total{limit="newcomers",server_region="main"} 0')
   expect(text).toContain(`gamemesh_store_limit{server_region="main"} ${INITIAL_LIMIT}`)
   expect(text).toContain(`gamemesh_store_calls_in_flight{server_region="main"} ${INITIAL_LIMIT}`)
-  expect(lines.filter(({ level }) => level !== 'debug')).toMatchObject([{ level: 'warn' }])
+  expect(lines.filter(({ level }) => level !== 'debug')).toMatchObject([
+    { level: 'warn' },
+    { level: 'warn', limit: 'store_queue', user_id: 'ann' },
+  ])
 })

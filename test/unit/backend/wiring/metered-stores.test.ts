@@ -11,7 +11,7 @@ const TINY_BYTES = 900
 /** The guests at one address, and a store that is 150 ms away. */
 function distantSchool(maxStateBytes: number) {
   const { runtime, advance } = manualRuntime()
-  const budgets = new ByteBudgets(runtime, () => {})
+  const budgets = new ByteBudgets(runtime)
   const link = { bytes: 0, peakBytes: 0 }
   const read: MatchStore['read'] = async (_table, key) => {
     const data = 'x'.repeat(Number(key))

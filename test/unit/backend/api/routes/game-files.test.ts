@@ -7,7 +7,6 @@ import { runInNewContext } from 'node:vm'
 import { afterAll, describe, expect, it, jest } from '@jest/globals'
 import request from 'supertest'
 import { createApp } from '#src/backend/app.ts'
-import { silentLogger } from '#src/base/logger-port.ts'
 import type { RequestLocals } from '#src/platform/http/locals.ts'
 import { LoadShedder } from '#src/backend/admission/load-shedder.ts'
 import { RequestRejectedError } from '#src/platform/http/problems.ts'
@@ -172,16 +171,17 @@ describe.each(['moves', 'other requests'])('a server with a backlog of %s', (bac
     const sleep = () => setImmediate().then(() => advance(1))
     const loadShedder = new LoadShedder({
       runtime: { ...runtime, sleep },
-      log: silentLogger,
       requestTimeoutMs: 5_000,
     })
     const app = createApp({ ...newMain({ gameDir }).appDeps, loadShedder })
 
-    const admit = backlog === 'moves' ? 'admitMove' : 'admit'
+    const admit = () =>
+      backlog === 'moves'
+        ? loadShedder.admitMove(() => false, { skipsBacklog: true })
+        : loadShedder.admit({} as RequestLocals, () => false)
     const load = new AbortController()
     const senders = Array.from({ length: 100 }, async () => {
-      while (!load.signal.aborted)
-        await loadShedder[admit]({} as RequestLocals, () => false, { skipsBacklog: true })
+      while (!load.signal.aborted) await admit()
     })
     const { status } = await get(app, path)
     load.abort()

@@ -28,7 +28,7 @@ export async function guestServer(environment: Record<string, string> = {}, day 
 
   const credentials = clusterCredentials()
   const access = new Access({ credentials, clock: runtime, region: 'main', ...(players && { players }) })
-  const rateLimiter = new RateLimiter(runtime, log)
+  const rateLimiter = new RateLimiter(runtime)
   const server = fixture('main', { access, guestTokens, rateLimiter, trustedProxies: config.trustedProxies })
   return { ...server, rateLimiter }
 }

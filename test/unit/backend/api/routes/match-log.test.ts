@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { PLAYER_REQUESTS } from '#src/backend/admission/rate-limiter.ts'
+import { REQUESTS } from '#src/backend/admission/rate-limiter.ts'
 import { logPageResponse, matchListResponse, matchResponse } from '#src/backend/schemas/match.ts'
 import { directRules } from '#support/direct-rules.ts'
 import { testQueues } from '#support/memory-matches.ts'
@@ -133,7 +133,7 @@ describe('GET /game/matches/{match_id}/log', () => {
       times(5_000, Number),
     )
 
-    for (let count = pages.length; count < PLAYER_REQUESTS.burstUnits; count++)
+    for (let count = pages.length; count < REQUESTS.player.burstUnits; count++)
       await readLog(BOB, '?after=501')
     await send(BOB, `GET ${path}/log`).expect(429)
   })

@@ -60,7 +60,7 @@ export function scoreCluster() {
       {
         players,
         scoreRouter,
-        rateLimiter: new RateLimiter(runtime, silentLogger),
+        rateLimiter: new RateLimiter(runtime),
         runtime,
         log: silentLogger,
       },

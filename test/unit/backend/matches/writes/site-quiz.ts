@@ -78,7 +78,7 @@ export async function startSiteQuiz(seed: number, seats: readonly Site[]) {
     const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
     const deps = {
       moves: NO_MOVES,
-      rateLimiter: new RateLimiter(runtime, silentLogger),
+      rateLimiter: new RateLimiter(runtime),
       watchers: matches.watchers,
       viewer: matches.viewer,
       runtime,

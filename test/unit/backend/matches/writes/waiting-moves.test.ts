@@ -205,7 +205,7 @@ describe('a player who is not in a match that the server has in memory', () => {
 describe('a player who has filled their own window with other changes', () => {
   function fillWindow() {
     const { runtime, advance } = manualRuntime()
-    const budgets = new ByteBudgets(runtime, () => {})
+    const budgets = new ByteBudgets(runtime)
     const bytes = () => WINDOWS.change.maxBytes
     const write = (operation: 'change' | 'move', call: () => Promise<void>) =>
       budgets
@@ -229,6 +229,6 @@ describe('a player who has filled their own window with other changes', () => {
     const outcome = write('change', async () => {}).catch((error: unknown) => error)
     await advance(1_000)
 
-    expect(await outcome).toBeInstanceOf(OverloadedError)
+    expect(await outcome).toMatchObject({ code: 'overloaded', limit: 'transfer_window' })
   })
 })

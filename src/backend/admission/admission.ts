@@ -1,0 +1,85 @@
+// Admission control decides which requests a server takes on. Read this file first. It has three ideas.
+//
+// 1. Who pays (`allowance.ts`). Every request of a player is charged to that player. Guests are free, so a guest's
+//    request is also charged to their address. If either cannot pay, the request gets 429 before it joins any shared
+//    work, so one player's flood costs the others almost nothing. `rate-limiter.ts` charges for requests, sessions,
+//    tickets and sockets, `byte-budgets.ts` for bytes, and `move-gate.ts` for moves.
+//
+// 2. Who goes first (`deadlines.ts`). A request that has been paid for can wait in front of each resource that is
+//    scarce: the event loop (`load-shedder.ts`), its sender's share of the link to the store (`transfer-windows.ts`),
+//    and the store itself (`store-limit.ts`). These queues only order the work, and put moves first. A request gets 503
+//    once it has waited for too long, or if the queue is full. A player's only move in flight has the longest deadline,
+//    because rejecting it could cost the player their turn (`moves-in-flight.ts`).
+//
+// 3. How loaded the server is (`server-load.ts`). One object samples the event loop and the store. Load alone rejects
+//    only newcomers (`newcomers.ts`), so that the running matches can finish.
+//
+// Suppose that Ann moves while 100 guests at her address request their lists of matches as fast as they can. The guests
+// soon use up their address's allowance, and get 429. Ann is connected, so her reserve pays for her move. The move then
+// overtakes the lists that were admitted, in each of the three queues.
+//
+// Every rejection names its limit, from the list below. docs/reference/limits.md explains each name to a studio. A new
+// limit needs a decision record that says why none of these serves.
+import { type ProblemCode, RequestRejectedError } from '../../platform/http/problems.ts'
+
+/**
+ * Each limit has one owner, whose own traffic is what uses it up. Clients and dashboards rely on these names, so never
+ * remove or rename one.
+ */
+export const LIMIT_OWNERS = {
+  player_requests: 'player',
+  player_bytes: 'player',
+  player_moves: 'player',
+  player_sockets: 'player',
+  socket_messages: 'player',
+  guest_sessions: 'player',
+  guest_tickets: 'player',
+  pending_changes: 'player',
+  lobby_updates: 'player',
+  new_matches: 'player',
+  unplayed_seats: 'player',
+  user_queue: 'player',
+
+  address_requests: 'address',
+  address_bytes: 'address',
+  address_sockets: 'address',
+  address_guests: 'address',
+  address_sessions: 'address',
+  address_tickets: 'address',
+  transfer_window: 'address',
+
+  state_updates: 'match',
+  game_server_requests: 'match',
+  write_conflicts: 'match',
+
+  request_queue: 'server',
+  download_queue: 'server',
+  store_queue: 'server',
+  disk_queue: 'server',
+  move_wait: 'server',
+  newcomers: 'server',
+  rules_time: 'server',
+  server_sockets: 'server',
+  server_tickets: 'server',
+  spectated_matches: 'server',
+  consoles: 'server',
+  region_capacity: 'server',
+  known_servers: 'server',
+} as const
+
+export type LimitName = keyof typeof LIMIT_OWNERS
+
+/**
+ * A limit has rejected a request, and nothing was changed. A queue that rejects many requests shares one instance among
+ * them, because capturing a stack trace would double the cost of a rejection.
+ */
+export class LimitError extends RequestRejectedError {
+  override readonly limit: LimitName
+  override readonly retryAfterSeconds: number | undefined
+
+  constructor(code: ProblemCode, limit: LimitName, message: string, retryAfterSeconds?: number) {
+    super(code, message)
+    this.limit = limit
+    this.retryAfterSeconds = retryAfterSeconds
+  }
+}

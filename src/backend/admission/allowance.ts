@@ -1,0 +1,81 @@
+import type { Runtime } from '../../base/runtime-port.ts'
+import { type BucketLimits, TokenBuckets } from '../../base/token-buckets.ts'
+import { LimitError, type LimitName } from './admission.ts'
+
+export interface Rate extends BucketLimits {
+  readonly name: LimitName
+  /** Explains a rejection to the client. */
+  readonly message: string
+}
+
+export interface Rates {
+  readonly player: Rate
+  readonly address?: Rate
+  readonly reserve?: BucketLimits
+}
+
+export interface Payer {
+  readonly userId: string
+  /** The address that a guest shares with others. An account has none. */
+  readonly address?: string | undefined
+  readonly hasReserve?: boolean
+}
+
+/** What pays for an operation: the player's reserve, or the player together with their address. */
+export type Source = 'reserve' | 'player'
+
+/**
+ * How much of something the players may use on this server, such as requests or bytes.
+ *
+ * Each player has a rate. One person can have 100 guests, so the guests at an address also share a rate, and a guest
+ * pays both. But then Bob could use up the rate of his school's address to make Ann miss her turn. Ann therefore has a
+ * small reserve, which pays first, and which only she can spend.
+ */
+export class Allowance {
+  readonly #rates: Rates
+  readonly #players: TokenBuckets
+  readonly #addresses: TokenBuckets | undefined
+  readonly #reserves: TokenBuckets | undefined
+
+  constructor(clock: Pick<Runtime, 'monotonicNowMs'>, rates: Rates) {
+    this.#rates = rates
+    this.#players = new TokenBuckets(clock, rates.player)
+    this.#addresses = rates.address && new TokenBuckets(clock, rates.address)
+    this.#reserves = rates.reserve && new TokenBuckets(clock, rates.reserve)
+  }
+
+  /** Deducts the units, or throws `rate_limited` and deducts nothing. */
+  charge(payer: Payer, units: number, addressUnits = units): void {
+    this.pay(this.findSource(payer, units, addressUnits), payer, units, addressUnits)
+  }
+
+  /** Throws `rate_limited` if no source has the units. If the cost is not known yet, pass 0 and `pay` it later. */
+  findSource({ userId, address, hasReserve }: Payer, units: number, addressUnits = units): Source {
+    const reserveWaitMs = hasReserve && this.#reserves ? this.#reserves.waitMs(userId, units) : Infinity
+    if (reserveWaitMs === 0) return 'reserve'
+
+    const check = (rate: Rate | undefined, waitMs = 0) => {
+      if (rate && waitMs > 0) throw rateLimited(rate, Math.min(waitMs, reserveWaitMs))
+    }
+    check(this.#rates.player, this.#players.waitMs(userId, units))
+    if (address !== undefined) check(this.#rates.address, this.#addresses?.waitMs(address, addressUnits))
+    return 'player'
+  }
+
+  /** Deducts the units even if that overdraws the source. A negative number is a refund. */
+  pay(source: Source, { userId, address }: Payer, units: number, addressUnits = units): void {
+    if (source === 'reserve') return this.#reserves?.charge(userId, units)
+
+    this.#players.charge(userId, units)
+    if (address !== undefined) this.#addresses?.charge(address, addressUnits)
+  }
+
+  /** Call this when a guest connects. Otherwise, an attacker could connect guests in turn, and spend each reserve. */
+  emptyReserve(userId: string): void {
+    this.#reserves?.drain(userId)
+  }
+}
+
+export function rateLimited({ name, message }: Rate, waitMs: number): LimitError {
+  return new LimitError('rate_limited', name, message, Math.ceil(waitMs / 1_000))
+}
