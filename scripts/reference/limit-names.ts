@@ -3,7 +3,7 @@ import { LIMIT_OWNERS, type LimitName } from '../../src/backend/admission/admiss
 import { KIB_RATES, WINDOWS } from '../../src/backend/admission/byte-budgets.ts'
 import * as deadlines from '../../src/backend/admission/deadlines.ts'
 import { MAX_DOWNLOADS_UNDER_LOAD, MAX_QUEUE_LENGTH } from '../../src/backend/admission/load-shedder.ts'
-import * as moves from '../../src/backend/admission/pending-moves.ts'
+import * as moves from '../../src/backend/admission/moves-in-flight.ts'
 import * as rates from '../../src/backend/admission/rate-limiter.ts'
 import { MAX_QUEUED_CALLS_PER_USER } from '../../src/backend/admission/user-queue.ts'
 import { MAX_CONSOLES } from '../../src/backend/console/console-feeds.ts'

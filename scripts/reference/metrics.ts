@@ -16,7 +16,7 @@ export function metrics(): string {
     activeSessions: unread,
     liveFeeds: unread,
     feedsByClient: unread,
-    saturation: { ratio: 0 },
+    load: { ratio: 0 },
     storeLimit: { current: 0, inFlight: 0, count: unread },
     discovery: { canRenewLease: true, leases: [], runId: '' },
     health: { problem: undefined, clock: { leaseFields: {} } },

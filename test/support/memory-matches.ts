@@ -13,12 +13,7 @@ import { silentLogger } from '#src/base/logger-port.ts'
 import type { Runtime } from '#src/base/runtime-port.ts'
 import { failOnDiscard } from './discards.ts'
 import { monitorPeers } from './failure-detection.ts'
-
-export const IDLE_STORE_LIMIT = {
-  current: MAX_LIMIT,
-  lastHighShedAtMs: -Infinity,
-  isSheddingHighPriority: false,
-}
+import { idleLoad } from './idle-load.ts'
 
 export const TOKEN_KEY = 'the token key of the test cluster'
 
@@ -104,7 +99,7 @@ export const NO_PEERS: MatchmakingCluster['discovery'] = {
   queryReports: async () => ({ responses: new Map(), silent: [] }),
 }
 
-type ServerDeps = MatchmakingDeps & Pick<PeerMonitorDeps, 'health'>
+type ServerDeps = MatchmakingDeps & Pick<PeerMonitorDeps, 'health'> & { load: ReturnType<typeof idleLoad> }
 
 /**
  * The matchmaking services of a server in the region `eu` that has no peers, with the failure detection that they use.
@@ -119,9 +114,9 @@ export function memoryMatchmaking(
     ...memoryMatchPorts(),
     region: 'eu',
     loadShedder: { admitTimer: async () => {} },
-    storeLimit: IDLE_STORE_LIMIT,
-    saturation: { isSaturated: false },
-    health: { problem: undefined, measured: {}, clock: { isSwitching: false } },
+    storeLimit: { current: MAX_LIMIT },
+    load: idleLoad(),
+    health: { problem: undefined, clock: { isSwitching: false } },
     findRegion: async () => undefined,
     reportDiscard: failOnDiscard,
     runtime,
@@ -129,11 +124,7 @@ export function memoryMatchmaking(
     ...overrides,
   }
   const { discovery = NO_PEERS } = cluster
-  const outageMonitor = new OutageMonitor({
-    ...deps,
-    blockedMs: () => 0,
-    saturation: { isLoopSaturated: false },
-  })
+  const outageMonitor = new OutageMonitor(deps)
   const { peerMonitor, readLeases } = monitorPeers({ ...deps, discovery, outageMonitor })
   const matchmaking = composeMatchmaking(deps, {
     servers: { list: () => [] },

@@ -9,6 +9,7 @@ import type { ServerDescriptor } from '#src/backend/regions/discovery/server-reg
 import { ServerDiscovery } from '#src/backend/regions/discovery/server-discovery.ts'
 import { PeerMonitor } from '#src/backend/regions/outages/peer-monitor.ts'
 import { openMeshNode } from '#src/backend/startup/mesh-node.ts'
+import { idleLoad } from './idle-load.ts'
 import { DatabaseHealth } from './simulation/fleet/database/faults.ts'
 import type { DataCenter } from './simulation/fleet/database/sites.ts'
 import { type RegistryTable, SimServerRegistry } from './simulation/fleet/database/sim-registry.ts'
@@ -79,26 +80,25 @@ export class Servers {
     const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc, simProcess })
     const { log, lines } = recordingLogger()
     const outageMonitor = { ...NO_OUTAGES, restartedAtMs: -Infinity }
+    const load = idleLoad()
     const discovery: ServerDiscovery = new ServerDiscovery({
-      health: new ServerHealth({ registry: {}, peerLeases, runtime, log: silentLogger }),
+      health: new ServerHealth({ registry: {}, peerLeases, load, runtime, log: silentLogger }),
       registry,
       servers,
       regionHealth,
       peerLeases,
       outageMonitor,
       peerMonitor: () => peerMonitor,
-      saturation: { isLoopSaturated: false },
+      load,
       reportDiscard: failOnDiscard,
       runtime,
       log,
     })
-    /** A test sets `busySinceMs` to take away the server's idle time. */
-    const measured = { busySinceMs: undefined as number | undefined }
     const peerMonitor = new PeerMonitor({
       discovery,
       peerLeases,
-      storeLimit: { isSheddingHighPriority: false },
-      health: { measured, clock: {} },
+      load,
+      health: { clock: {} },
       outageMonitor,
       runtime,
     })
@@ -124,7 +124,7 @@ export class Servers {
       regionHealth,
       discovery,
       peerMonitor,
-      measured,
+      load,
       seen,
       logLines: lines,
       registration: buildDescriptor,

@@ -2,6 +2,8 @@ import type { RequestContext } from '../../base/request-context.ts'
 import type { RequestLocals } from '../../platform/http/locals.ts'
 import type { FollowedTickets } from '../matchmaking/followed-tickets.ts'
 import { LimitError } from './admission.ts'
+import type { MovesInFlight } from './moves-in-flight.ts'
+import type { ServerLoad } from './server-load.ts'
 
 /** Longer than for other overload, because the running matches need time to end. */
 const RETRY_AFTER_SECONDS = 5
@@ -14,8 +16,8 @@ const NO_CAPACITY = new LimitError(
 )
 
 export interface NewcomersDeps {
-  readonly saturation: { readonly isSaturated: boolean }
-  readonly pendingMoves: { readonly isBehind: boolean }
+  readonly load: Pick<ServerLoad, 'isSaturated'>
+  readonly movesInFlight: Pick<MovesInFlight, 'isBehind'>
   /** Undefined if matchmaking is off. */
   readonly tickets: Pick<FollowedTickets, 'hasOpenTicket' | 'readHasOpenTicket'> | undefined
 }
@@ -44,7 +46,7 @@ export class Newcomers {
   }
 
   get #isFull(): boolean {
-    return this.#deps.pendingMoves.isBehind && this.#deps.saturation.isSaturated
+    return this.#deps.movesInFlight.isBehind && this.#deps.load.isSaturated
   }
 
   async #isReturning(userId: string, { deadline }: RequestContext): Promise<boolean> {

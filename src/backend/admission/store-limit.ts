@@ -4,14 +4,14 @@ import type { Deadline, Priority, Runtime } from '../../base/runtime-port.ts'
 import { AdaptiveLimit } from './adaptive-limit.ts'
 import { LimitError } from './admission.ts'
 import { MAX_STORE_WAIT_MS, MAX_WAIT_RATIO } from './deadlines.ts'
+import { STORE_MEMORY_MS } from './server-load.ts'
 
 /** While calls of every priority are queued, they start in these proportions, so that no priority starves. */
 const SHARES: Readonly<Record<Priority, number>> = { move: 8, high: 8, normal: 4, low: 1 }
 /** The maximum queue length for each priority. */
 export const MAX_QUEUED_CALLS = 20_000
-/** The store counts as overloaded for `OVERLOAD_MEMORY_MS` after a call was shed or waited this long. */
-const OVERLOAD_WAIT_MS = 1_000
-const OVERLOAD_MEMORY_MS = 5_000
+/** The store is saturated if a call is shed, or has waited this long. */
+const SATURATED_WAIT_MS = 1_000
 /** A move that has waited this long is not shed, but counts like a shed high-priority call, which can start a surge. */
 const DELAYED_MOVE_MS = 2_500
 
@@ -36,6 +36,9 @@ export type StoreCall<T> = (waitedMs: number) => Promise<T>
  * deadlines apply, instead of in the store, which would run even the calls that nobody is waiting for anymore.
  */
 export class StoreLimit {
+  /** Only `ServerLoad` reads these two times. */
+  saturatedAtMs = -Infinity
+  highPriorityLateAtMs = -Infinity
   readonly #runtime: Runtime
   readonly #log: Logger
   readonly #idleMs: () => number
@@ -57,8 +60,6 @@ export class StoreLimit {
    */
   readonly #admitted = new WeakSet<Deadline>()
   #inFlight = 0
-  #overloadedAtMs = -Infinity
-  #lastHighShedAtMs = -Infinity
 
   /** `idleMs` returns the total time that the event loop has been idle. */
   constructor(runtime: Runtime, log: Logger, idleMs = () => runtime.monotonicNowMs()) {
@@ -74,22 +75,6 @@ export class StoreLimit {
 
   get inFlight(): number {
     return this.#inFlight
-  }
-
-  get isOverloaded(): boolean {
-    return this.#runtime.monotonicNowMs() - this.#overloadedAtMs < OVERLOAD_MEMORY_MS
-  }
-
-  /**
-   * When a keep-alive, a heartbeat or another high-priority call was last shed, or a move was last delayed for long.
-   */
-  get lastHighShedAtMs(): number {
-    return this.#lastHighShedAtMs
-  }
-
-  /** True if keep-alives or other high-priority calls have recently been shed. */
-  get isSheddingHighPriority(): boolean {
-    return this.#runtime.monotonicNowMs() - this.#lastHighShedAtMs < OVERLOAD_MEMORY_MS
   }
 
   /** Returns the number of calls that are queued, or that have ever been shed, by priority. */
@@ -118,8 +103,8 @@ export class StoreLimit {
         const nowMs = this.#runtime.monotonicNowMs()
         deadline.queuedMs += nowMs - queuedAtMs
         if (nowMs >= shedAtMs && !this.#admitted.has(deadline)) return resolve(this.#shed(queue))
-        if (nowMs - queuedAtMs >= OVERLOAD_WAIT_MS) this.#recordOverload()
-        if (priority === 'move' && nowMs - queuedAtMs >= DELAYED_MOVE_MS) this.#lastHighShedAtMs = nowMs
+        if (nowMs - queuedAtMs >= SATURATED_WAIT_MS) this.#recordSaturation()
+        if (priority === 'move' && nowMs - queuedAtMs >= DELAYED_MOVE_MS) this.highPriorityLateAtMs = nowMs
         resolve(this.#start(operation, deadline, call, nowMs - queuedAtMs))
       })
       const stopListening = deadline.onAbort(() => {
@@ -180,17 +165,17 @@ export class StoreLimit {
   #shed(queue: Queue): Promise<never> {
     queue.shed += 1
     if (queue === this.#queues.high || queue === this.#queues.move)
-      this.#lastHighShedAtMs = this.#runtime.monotonicNowMs()
-    this.#recordOverload()
+      this.highPriorityLateAtMs = this.#runtime.monotonicNowMs()
+    this.#recordSaturation()
     return Promise.reject(SHED)
   }
 
-  #recordOverload(): void {
-    if (!this.isOverloaded)
+  #recordSaturation(): void {
+    if (this.#runtime.monotonicNowMs() - this.saturatedAtMs >= STORE_MEMORY_MS)
       this.#log.warn('the store is overloaded, so calls are being delayed or rejected', {
         remedy:
           'if this lasts, add capacity to the store; see GamemeshStoreOverloaded in docs/operate/runbook.md',
       })
-    this.#overloadedAtMs = this.#runtime.monotonicNowMs()
+    this.saturatedAtMs = this.#runtime.monotonicNowMs()
   }
 }

@@ -1,7 +1,7 @@
 import { type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
+import type { ServerLoad } from '../admission/server-load.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { OpenedStore } from '../storage/opened-store.ts'
-import type { StoreLimit } from '../admission/store-limit.ts'
 import type { StoreHealth } from './state.ts'
 
 const CHECK_TIMEOUT_MS = 2_000
@@ -16,7 +16,7 @@ export interface StoreInfo extends Pick<OpenedStore, 'nodes'> {
 export class StoreMonitor {
   readonly #store: Pick<SessionStore, 'check'>
   readonly #info: StoreInfo
-  readonly #limit: Pick<StoreLimit, 'isOverloaded'>
+  readonly #load: Pick<ServerLoad, 'isStoreSaturated'>
   readonly #runtime: Runtime
   #latencyMs: number | null = null
   #checkedAtMs = -Infinity
@@ -25,12 +25,12 @@ export class StoreMonitor {
   constructor(
     store: Pick<SessionStore, 'check'>,
     info: StoreInfo,
-    limit: Pick<StoreLimit, 'isOverloaded'>,
+    load: Pick<ServerLoad, 'isStoreSaturated'>,
     runtime: Runtime,
   ) {
     this.#store = store
     this.#info = info
-    this.#limit = limit
+    this.#load = load
     this.#runtime = runtime
   }
 
@@ -38,7 +38,7 @@ export class StoreMonitor {
   get health(): StoreHealth | undefined {
     if (this.#ageMs() > MAX_RESULT_AGE_MS) return undefined
     const { kind, nodes } = this.#info
-    const { isOverloaded } = this.#limit
+    const isOverloaded = this.#load.isStoreSaturated
     return { kind, latencyMs: this.#latencyMs, isOverloaded, ...(nodes && { nodes: nodes() }) }
   }
 

@@ -10,14 +10,7 @@ import { SessionErasedError } from '../players/player-row.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Feed } from './feed.ts'
-import {
-  BUSY_MESSAGE,
-  CLOSE,
-  rejectedMessage,
-  savedMessage,
-  type ScoreMessage,
-  toPlayerWrite,
-} from './protocol.ts'
+import { CLOSE, rejectedMessage, savedMessage, type ScoreMessage, toPlayerWrite } from './protocol.ts'
 
 const SAVE_TIMEOUT_MS = 5_000
 const FIRST_RETRY_MS = 1_000
@@ -70,14 +63,13 @@ export class ScoreSaver {
   }
 
   /**
-   * Sends `busy` if the feed's score is waiting while other writes complete. The store is then merely slow, and another
-   * server would not be faster. Reads are no evidence, because a site that is cut off can still read its own replicas.
+   * Returns true if the feed's score is waiting while other writes complete, so another server would be no faster.
+   * Reads are no evidence, because a site that is cut off can still read its own replicas.
    */
-  notifyIfBusy(feed: Feed, nowMs: number): void {
-    if (feed.savingSinceMs === undefined) return
+  isWaitingForSlowStore(feed: Feed, nowMs: number): boolean {
+    if (feed.savingSinceMs === undefined) return false
     const writtenAtMs = Math.max(this.#savedAtMs, this.#deps.leaseRenewedAtMs())
-    if (writtenAtMs >= Math.max(feed.savingSinceMs + MIN_BUSY_WAIT_MS, nowMs - WRITE_EVIDENCE_MS))
-      feed.send('busy', BUSY_MESSAGE)
+    return writtenAtMs >= Math.max(feed.savingSinceMs + MIN_BUSY_WAIT_MS, nowMs - WRITE_EVIDENCE_MS)
   }
 
   /**

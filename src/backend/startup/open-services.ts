@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks'
 import { createDiscardReporter } from '../../base/discards.ts'
 import type { Lifecycle } from '../../base/lifecycle.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import { BlockedTime } from '../../platform/blocked-time.ts'
+import { LongTurns } from '../../platform/long-turns.ts'
 import { readOpenFileLimit } from '../../platform/open-files.ts'
 import { systemRuntime } from '../../platform/system-runtime.ts'
 import { version } from '../../platform/version.ts'
@@ -88,8 +88,8 @@ export async function openServices(
   lifecycle.opened('token key', watchTokenKey(values, tokenKey, runtime))
   const { queues = new Map(), webhookSecrets = [] } = config.getSecrets()
   const webhookClient = new HttpWebhookClient(webhookSecrets)
-  const blockedTime = new BlockedTime()
-  lifecycle.opened('event loop sampler', () => blockedTime.stop())
+  const longTurns = new LongTurns()
+  lifecycle.opened('event loop sampler', () => longTurns.stop())
 
   return {
     ...access,
@@ -97,7 +97,7 @@ export async function openServices(
     version: version(),
     runtime,
     idleMs: () => performance.nodeTiming.idleTime,
-    blockedMs: () => blockedTime.totalMs,
+    longTurnMs: () => longTurns.totalMs,
     log,
     store,
     generation,

@@ -1,6 +1,7 @@
 import { createRegistry, LATENCY_BUCKETS_SECONDS } from '../../platform/metrics-registry.ts'
 import { version } from '../../platform/version.ts'
 import { LIMIT_OWNERS } from '../admission/admission.ts'
+import type { ServerLoad } from '../admission/server-load.ts'
 import type { ChangeMetrics } from '../live/change-events.ts'
 import type { ClientLabel } from '../live/client-labels.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
@@ -36,7 +37,7 @@ export interface GaugeSources {
   readonly liveFeeds: () => number
   readonly feedsByClient: () => ReadonlyMap<ClientLabel, number>
   readonly storeLimit: Pick<StoreLimit, 'current' | 'inFlight' | 'count'>
-  readonly saturation: { readonly ratio: number }
+  readonly load: Pick<ServerLoad, 'ratio'>
   readonly discovery: Pick<ServerDiscovery, 'canRenewLease' | 'leases' | 'runId'>
   readonly health: Pick<ServerHealth, 'problem'> & { clock: Pick<ServerHealth['clock'], 'leaseFields'> }
   readonly regionAvailability: () => ReadonlyMap<string, boolean>
@@ -152,7 +153,7 @@ export function createMetrics(
       gauge(
         'saturation_ratio',
         'The recent utilization of the event loop or of the store limit, whichever is higher. Near 1, moves wait.',
-        () => sources.saturation.ratio,
+        () => sources.load.ratio,
       )
       gauge('store_limit', 'The adaptive limit on concurrent store calls.', () => storeLimit.current)
       gauge('store_calls_in_flight', 'Store calls that are in flight.', () => storeLimit.inFlight)

@@ -28,7 +28,7 @@ export interface ComposedServer {
 /** Builds a main or regional server. Production and the simulation both call this function. */
 export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
   const deps = limitStores(unlimitedDeps)
-  const { config, storeLimit, loadShedder, health, reportDiscard, runtime, log } = deps
+  const { config, storeLimit, load, loadShedder, health, reportDiscard, runtime, log } = deps
   const events: ServerEvents = new EventEmitter()
   const auth = composeAuth(deps)
   const cluster = composeCluster(deps, events)
@@ -41,7 +41,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       ...deps.matchmaking,
       region: config.region,
       storeLimit,
-      saturation: deps.saturation,
+      load,
       loadShedder,
       health,
       findRegion,
@@ -62,7 +62,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     liveFeeds: () => feeds.size,
     feedsByClient: () => feeds.countByClient(),
     storeLimit,
-    saturation: deps.saturation,
+    load,
     discovery: cluster.discovery,
     health,
     regionAvailability: () => cluster.regionHealth.availabilityByRegion(),

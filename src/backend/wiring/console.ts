@@ -23,7 +23,7 @@ export function composeConsole(
     version,
     store,
     storeInfo,
-    storeLimit,
+    load,
     auditStore,
     client,
     matchmaking,
@@ -51,7 +51,7 @@ export function composeConsole(
       traffic,
       sample,
       audit,
-      store: new StoreMonitor(store, storeInfo, storeLimit, runtime),
+      store: new StoreMonitor(store, storeInfo, load, runtime),
       activeSessions: () => activeCount.current.activeSessions,
       connectedPlayers: () => liveFeeds.connectedPlayers,
       matchStats: (isWatched) => ({

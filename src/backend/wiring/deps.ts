@@ -2,6 +2,7 @@ import type { ReportDiscard } from '../../base/discards.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { RequestTracer } from '../../platform/http/middleware/request-context.ts'
+import type { EventLoopTimes } from '../admission/server-load.ts'
 import type { AcceptWebSocket } from '../api/ports.ts'
 import type { AccessDeps } from '../auth/access.ts'
 import type { Credentials } from '../auth/cluster-credentials.ts'
@@ -21,25 +22,17 @@ import type { Metrics } from '../telemetry/metrics.ts'
 import type { MatchmakingPorts } from './matchmaking.ts'
 
 /** The dependencies that differ between production and the simulation. */
-export interface ComposeDeps {
+export interface ComposeDeps extends EventLoopTimes {
   readonly config: ServerConfig
   readonly version: string
   readonly runtime: Runtime
-  /**
-   * Returns the total time that the event loop has been idle. Undefined in the simulation, where code takes no time.
-   */
-  readonly idleMs?: () => number
-  /** Returns the total time for which the server's own work has blocked its event loop. Also undefined there. */
-  readonly blockedMs?: () => number
   readonly log: Logger
   readonly store: SessionStore
   /** Changes when the store is restored from a backup. */
   readonly generation: number
   /** Undefined in the simulation, whose servers collect no statistics for the console. */
   readonly storeInfo?: StoreInfo
-  /**
-   * The store for the session audit, whose calls are left out of the metrics. Undefined in the simulation.
-   */
+  /** The store for the session audit, whose calls are left out of the metrics. Undefined in the simulation. */
   readonly auditStore?: Pick<SessionStore, 'find'> & DeletionMarkers
   readonly players: PlayerStore
   readonly matchmaking: MatchmakingPorts

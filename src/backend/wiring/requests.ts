@@ -1,7 +1,7 @@
 import type { RequestEvents } from '../../platform/http/middleware/request-log.ts'
 import { Moves } from '../api/handlers/moves.ts'
 import { Newcomers } from '../admission/newcomers.ts'
-import { PendingMoves } from '../admission/pending-moves.ts'
+import { MovesInFlight } from '../admission/moves-in-flight.ts'
 import type { ClusterFeature } from './cluster.ts'
 import type { ServerEvents } from './events.ts'
 import type { LimitedDeps } from './limited-stores.ts'
@@ -11,20 +11,12 @@ export type RequestsFeature = ReturnType<typeof composeRequests>
 
 /** Builds what the Express app shares with the WebSockets, which also accept moves. */
 export function composeRequests(
-  {
-    config: { requestTimeoutMs },
-    loadShedder,
-    reportLimit,
-    saturation,
-    metrics,
-    tracer,
-    runtime,
-    log,
-  }: LimitedDeps,
+  deps: LimitedDeps,
   serverEvents: ServerEvents,
   { outageMonitor }: ClusterFeature,
   { appDeps: { matches, viewer }, followedTickets }: MatchmakingFeature,
 ) {
+  const { config, loadShedder, load, reportLimit, metrics, tracer, runtime, log } = deps
   const events: RequestEvents = {
     requestFinished(route, method, status, seconds) {
       metrics.requestFinished(route, method, status, seconds)
@@ -32,18 +24,18 @@ export function composeRequests(
     },
     limitReached: reportLimit,
   }
-  const pendingMoves = new PendingMoves({ outageMonitor, runtime })
+  const movesInFlight = new MovesInFlight({ outageMonitor, runtime })
   const moves = new Moves({
     matches,
     viewer,
     loadShedder,
-    pendingMoves,
+    movesInFlight,
     events,
-    requestTimeoutMs,
+    requestTimeoutMs: config.requestTimeoutMs,
     tracer,
     runtime,
     log,
   })
-  const newcomers = new Newcomers({ saturation, pendingMoves, tickets: followedTickets })
+  const newcomers = new Newcomers({ load, movesInFlight, tickets: followedTickets })
   return { events, loadShedder, moves, newcomers }
 }

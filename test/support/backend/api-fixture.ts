@@ -6,7 +6,7 @@ import type { Runtime } from '#src/base/runtime-port.ts'
 import type { PlacementPort, RegionDirectory, SessionsPort } from '#src/backend/api/ports.ts'
 import { Moves } from '#src/backend/api/handlers/moves.ts'
 import { Newcomers } from '#src/backend/admission/newcomers.ts'
-import { PendingMoves } from '#src/backend/admission/pending-moves.ts'
+import { MovesInFlight } from '#src/backend/admission/moves-in-flight.ts'
 import { ClusterFailures } from '#src/backend/console/cluster-failures.ts'
 import { type AppDeps, createApp } from '#src/backend/app.ts'
 import { Access } from '#src/backend/auth/access.ts'
@@ -162,7 +162,7 @@ export class FakeDeps {
     const region = role === 'main' ? 'main' : 'eu'
     const requestDeps = { runtime, log, requestTimeoutMs: REQUEST_TIMEOUT_MS }
     const loadShedder = new LoadShedder(requestDeps)
-    const pendingMoves = new PendingMoves({ outageMonitor: { hasLostStore: false }, runtime })
+    const movesInFlight = new MovesInFlight({ outageMonitor: { hasLostStore: false }, runtime })
     const { appDeps: matchmaking, matches } = memoryMatchmaking(runtime)
     return {
       ...requestDeps,
@@ -177,7 +177,7 @@ export class FakeDeps {
       access: new Access({ credentials: clusterCredentials(), clock: runtime, region, isLocal: true }),
       rateLimiter: new RateLimiter(runtime),
       loadShedder,
-      newcomers: new Newcomers({ saturation: { isSaturated: false }, pendingMoves, tickets: undefined }),
+      newcomers: new Newcomers({ load: { isSaturated: false }, movesInFlight, tickets: undefined }),
       acceptWebSocket: acceptSimSocket,
       starts: {
         start: (request, forwarded, context) => {
@@ -199,7 +199,7 @@ export class FakeDeps {
       players: new PlayerService(memoryPlayers(), runtime, []),
       scoreWriters: 'players',
       ...matchmaking,
-      moves: new Moves({ ...requestDeps, ...matchmaking, loadShedder, pendingMoves }),
+      moves: new Moves({ ...requestDeps, ...matchmaking, loadShedder, movesInFlight }),
       feeds: {
         access: { needsToken: () => false },
         admit: async () => {

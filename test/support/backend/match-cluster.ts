@@ -19,8 +19,9 @@ import { silentLogger } from '#src/base/logger-port.ts'
 import type { RequestContext } from '#src/base/request-context.ts'
 import type { Deadline } from '#src/base/runtime-port.ts'
 import { ANONYMOUS } from '#src/platform/http/callers.ts'
+import { idleLoad } from '../idle-load.ts'
 import { manualRuntime } from '../manual-runtime.ts'
-import { IDLE_STORE_LIMIT, memoryMatchmaking, memoryMatchStore, testQueues } from '../memory-matches.ts'
+import { memoryMatchmaking, memoryMatchStore, testQueues } from '../memory-matches.ts'
 import { Client, NO_MOVES } from './feeds-fixture.ts'
 
 export const ALLOCATOR = 'http://allocator/{region}'
@@ -67,7 +68,6 @@ export function createCluster(
     allocate: (async (url) => ({ kind: 'ready', server: { url } })) as Allocator['allocate'],
     receive: async (_url: string, _deadline: Deadline) => {},
     storeAvailableSinceMs: -Infinity,
-    storeLimit: { ...IDLE_STORE_LIMIT },
     dropsEvents: false,
     dropsOffers: false,
     dropsReports: false,
@@ -75,10 +75,9 @@ export function createCluster(
     lostMessages: 0,
     /** How long a server takes to read a ping or a message with match rows. */
     responseMs: { main: 0, regional: 0 },
-    saturation: { isSaturated: false, isLoopSaturated: false },
+    load: idleLoad(),
     admitTimer: async (_server: string) => {},
     problem: undefined as HealthProblem | undefined,
-    measured: {},
     clock: { isSwitching: false },
     isMainAlive: true,
   }
@@ -114,16 +113,15 @@ export function createCluster(
     return Promise.race([response, timeout])
   }
   // Each server sends only to the other one, so they can share this.
-  const slowPeers = new SlowPeers({ send, saturation: faults.saturation, runtime })
+  const slowPeers = new SlowPeers({ send, load: faults.load, runtime })
   const createServer = (self: string): ReturnType<typeof memoryMatchmaking> =>
     memoryMatchmaking(
       runtime,
       {
         queues,
         store: faults.store,
-        storeLimit: faults.storeLimit,
         health: faults,
-        saturation: faults.saturation,
+        load: faults.load,
         loadShedder: { admitTimer: () => faults.admitTimer(self) },
         metrics: metrics[self],
         onTask: taskHooks[self],

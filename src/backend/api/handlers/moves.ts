@@ -20,7 +20,7 @@ import { type MatchViewer, memberMatchView } from '../../schemas/match-views.ts'
 import { memberId, parseBody } from '../validation/match-request.ts'
 import { problemDetails } from '../middleware/middleware.ts'
 import { MoveGate, type MovePriority } from '../../admission/move-gate.ts'
-import type { PendingMoves } from '../../admission/pending-moves.ts'
+import type { MovesInFlight } from '../../admission/moves-in-flight.ts'
 import { validate } from '../validation/validate.ts'
 
 export const MOVE_ROLES = ['player', 'operator'] as const
@@ -30,7 +30,7 @@ const ROUTE_NAME = '/game/matches/{match_id}/moves'
 export interface MovesDeps extends RequestContextDeps, RequestLogDeps {
   readonly matches: Pick<MatchService, 'move' | 'isKnownMember'>
   readonly loadShedder: LoadShedder
-  readonly pendingMoves: Pick<PendingMoves, 'find' | 'add'>
+  readonly movesInFlight: Pick<MovesInFlight, 'find' | 'add'>
   readonly viewer: MatchViewer
 }
 
@@ -96,7 +96,7 @@ export class Moves {
 
   /** A move that has to wait in the backlog is parsed afterward, so that a flood costs little until then. */
   #apply(parse: () => ParsedMove, locals: RequestLocals, isDisconnected: () => boolean): Promise<Match> {
-    const { matches, loadShedder, pendingMoves } = this.#deps
+    const { matches, loadShedder, movesInFlight } = this.#deps
     const waitForShedder = (priority: MovePriority) =>
       priority === 'low' ? loadShedder.admitWhenIdle() : loadShedder.admit(locals, isDisconnected)
 
@@ -116,14 +116,14 @@ export class Moves {
         stateVersion: body.state_version,
         updateId: body.update_id,
       }
-      const earlierCopy = pendingMoves.find(body.match_id, move)
+      const earlierCopy = movesInFlight.find(body.match_id, move)
       if (earlierCopy) return earlierCopy
 
       // Only a player's first move in flight may wait for long. Otherwise, 100 guests could queue 500 moves per second.
       if (!isOnlyMove) return matches.move(body.match_id, move, locals.context)
 
       const admit = () => loadShedder.admitMove(isDisconnected, { skipsBacklog: hasPriority })
-      return pendingMoves.add(
+      return movesInFlight.add(
         body.match_id,
         move,
         { isDisconnected, hasPriority, budget: locals.budget },

@@ -56,7 +56,7 @@ export class TimeBudget {
   readonly #clock: Pick<Runtime, 'monotonicNowMs'>
   readonly #debt: TokenBucket
   readonly #callers = new Map<string, CallerHistory>()
-  #overloadedAtMs = -Infinity
+  #throttledLightAtMs = -Infinity
 
   constructor(clock: Pick<Runtime, 'monotonicNowMs'>, queueShare = QUEUE_SHARE) {
     this.#clock = clock
@@ -94,11 +94,11 @@ export class TimeBudget {
   }
 
   /** True if a caller who did nothing wrong was rejected, and may not have retried yet. */
-  get isOverloaded(): boolean {
-    return this.#clock.monotonicNowMs() - this.#overloadedAtMs < RETRY_WINDOW_MS
+  get hasThrottledLightCaller(): boolean {
+    return this.#clock.monotonicNowMs() - this.#throttledLightAtMs < RETRY_WINDOW_MS
   }
 
-  /** Returns false if the call is throttled. Throttling a light caller sets `isOverloaded`. */
+  /** Returns false if the call is throttled. */
   admit(caller: string): boolean {
     const nowMs = this.#clock.monotonicNowMs()
     const debtMs = this.#debt.usedUnits(nowMs)
@@ -111,14 +111,14 @@ export class TimeBudget {
     }
 
     if (debtMs < MAX_DEBT_MS.light) return true
-    this.#overloadedAtMs = nowMs
+    this.#throttledLightAtMs = nowMs
     return false
   }
 
   /** Suspends the caller if the run timed out, unless the cause may be a shortened limit or a busy machine. */
-  charge(caller: string, { result, cpuMs, reloadMs, isBusy }: Run, limitMs: number): void {
-    if (isBusy) {
-      this.#overloadedAtMs = this.#clock.monotonicNowMs()
+  charge(caller: string, { result, cpuMs, reloadMs, wasSkipped }: Run, limitMs: number): void {
+    if (wasSkipped) {
+      this.#throttledLightAtMs = this.#clock.monotonicNowMs()
       return
     }
 

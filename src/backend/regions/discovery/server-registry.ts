@@ -71,7 +71,7 @@ const storedLease = z.object({
   renewedAt: z.number(),
   /** The recent outages of the cluster, which pause match clocks. Absent if the server does not know them. */
   outages: outageList.exactOptional(),
-  /** Present if the server has recently shed moves or other high-priority calls, or is busy with returning players. */
+  /** Present while the server `needsSurge`, even if it sheds nothing. Other versions read the field by this name. */
   isShedding: z.literal(true).exactOptional(),
   /** True if the server could take over an unhealthy server's players. See `ServerHealth.isReliable`. */
   isReliable: z.boolean().exactOptional(),

@@ -1,4 +1,5 @@
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
+import type { ServerLoad } from '../../admission/server-load.ts'
 import { LATE_RESPONSE_MS, RESPONSE_MS } from './intervals.ts'
 import type { Mesh, MessageTopic } from './mesh-port.ts'
 
@@ -7,7 +8,7 @@ const MEMORY_MS = 10_000
 
 export interface SlowPeersDeps {
   readonly send: Mesh['send']
-  readonly saturation: { readonly isLoopSaturated: boolean }
+  readonly load: Pick<ServerLoad, 'isLoopSaturated'>
   readonly runtime: Runtime
 }
 
@@ -33,7 +34,7 @@ export class SlowPeers {
   }
 
   isSlow(name: string): boolean {
-    return this.respondsLate(name) || this.#deps.saturation.isLoopSaturated
+    return this.respondsLate(name) || this.#deps.load.isLoopSaturated
   }
 
   respondsLate(name: string): boolean {

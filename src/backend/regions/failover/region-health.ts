@@ -72,7 +72,7 @@ export class RegionHealth {
     this.#servers.drainedRegions = content.drainedRegions
     this.#lastContent = content
     const previous = this.#freshSnapshot()
-    if (this.#isStoreSilent()) this.#storeRecoveredAtMs = this.#runtime.monotonicNowMs()
+    if (this.storeAvailableSinceMs === Infinity) this.#storeRecoveredAtMs = this.#runtime.monotonicNowMs()
     const localLease = content.servers.find(({ name }) => name === localName)
     this.#snapshot = localLease && { content, localLease, atMs: this.#runtime.monotonicNowMs() }
     // Reset the outage timers after a gap between reads. The store may have been down, which would have kept
@@ -192,7 +192,8 @@ export class RegionHealth {
 
   /** The time since which this server has had uninterrupted access to the store, or Infinity if it has none now. */
   get storeAvailableSinceMs(): number {
-    return this.#isStoreSilent() ? Number.POSITIVE_INFINITY : this.#storeRecoveredAtMs
+    const silenceMs = this.#runtime.monotonicNowMs() - (this.#snapshot?.atMs ?? -Infinity)
+    return silenceMs < STORE_SILENCE_MS ? this.#storeRecoveredAtMs : Infinity
   }
 
   /** Returns whether the region has a running server, according to the mesh, a heartbeat or a lease. */
@@ -304,10 +305,6 @@ export class RegionHealth {
   #trustMeshAfterMs(server: ServerLease): number {
     if (this.#peerLeases.missedRenewals(server) >= STOPPED_AFTER_RENEWALS) return Number.NEGATIVE_INFINITY
     return this.storeAvailableSinceMs
-  }
-
-  #isStoreSilent(): boolean {
-    return !this.#snapshot || this.#runtime.monotonicNowMs() - this.#snapshot.atMs >= STORE_SILENCE_MS
   }
 
   #isStale(server: ServerLease): boolean {

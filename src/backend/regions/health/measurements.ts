@@ -1,15 +1,12 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
+import type { ServerLoad } from '../../admission/server-load.ts'
 import { REGISTRY_INTERVAL_MS } from '../discovery/intervals.ts'
 import type { OutageMonitor } from '../outages/outage-monitor.ts'
 import type { HealthProblem } from './health-problems.ts'
 
 export const TICK_MS = 1_000
-/** How long a busy tick, a freeze or a read of the leases counts as recent. */
+/** How long sustained saturation, a freeze or a read of the leases counts as recent. */
 export const RECENT_MS = 3 * REGISTRY_INTERVAL_MS
-/** A tick is busy if the event loop was idle for less than this. */
-const MIN_IDLE_MS = 50
-/** Returning players come in waves, so a shorter lull does not end a busy period. */
-const MAX_LULL_MS = 8_000
 /** A registry call that waits this long counts as a failure, and so does a freeze that delays a tick this much. */
 const SLOW_MS = 1_000
 /**
@@ -24,6 +21,7 @@ const RELIABLE_SLOW_MS = SLOW_MS / 2
 const RELIABLE_AFTER_MS = 10_000
 
 export type StoreProbes = Pick<OutageMonitor, 'isInOutage' | 'isFlapping'>
+export type MeasuredLoad = Pick<ServerLoad, 'idleMs' | 'sustainedAtMs'>
 
 /**
  * Measures this server's own trouble with the store and with its machine. `ServerHealth` decides what follows from it.
@@ -42,32 +40,24 @@ export type StoreProbes = Pick<OutageMonitor, 'isInOutage' | 'isFlapping'>
  * - At a tick, the store's probes show an outage or keep failing (`store`). Probes are conditional writes, so they
  *   also catch a store that still accepts lease renewals, but cannot start a session.
  *
- * A busy server drops these failures (see `canLoadExplainFailures`), but they still keep it from being reliable.
+ * A saturated server drops these failures (see `canLoadExplainFailures`), but they still keep it from being reliable.
  */
 export class Measurements {
   hasLastCallFailed = true
   readonly #runtime: Runtime
-  /** Returns the total time for which the event loop has been idle. */
-  readonly #idleMs: () => number
+  readonly #load: MeasuredLoad
   readonly #failures: HealthProblem[] = []
   /** Infinity while no registry call is in flight. */
   #callStartedAtMs = Infinity
   #slowOrFailedAtMs: number
   #frozenAtMs = -Infinity
-  #ticksSinceBusy = Infinity
   #ticksInOutage = 0
-  #busySinceMs = 0
   #idleAtLastTickMs: number | undefined
 
-  constructor(runtime: Runtime, idleMs = () => runtime.monotonicNowMs()) {
+  constructor(runtime: Runtime, load: MeasuredLoad) {
     this.#runtime = runtime
-    this.#idleMs = idleMs
+    this.#load = load
     this.#slowOrFailedAtMs = runtime.monotonicNowMs()
-  }
-
-  /** The wall time at which the busy period began, or undefined if neither of the last two ticks was busy. */
-  get busySinceMs(): number | undefined {
-    return this.#ticksSinceBusy < 2 ? this.#busySinceMs : undefined
   }
 
   get wasRecentlyFrozen(): boolean {
@@ -75,17 +65,16 @@ export class Measurements {
   }
 
   /**
-   * True if this server's own load can explain a failure, which it can for 6 s after a busy tick. But load only delays
-   * probes, and cannot make all of them fail for long. Once an outage has lasted for six ticks, failures count again.
+   * True for 6 s after the event loop was saturated for a whole second. But load only delays probes, and cannot make
+   * all of them fail for long. Once an outage has lasted for six ticks, failures count again.
    */
   get canLoadExplainFailures(): boolean {
-    const wasRecentlyBusy = this.#ticksSinceBusy * TICK_MS < RECENT_MS
     const isOutageLasting = this.#ticksInOutage * TICK_MS >= RECENT_MS
-    return wasRecentlyBusy && !isOutageLasting
+    return this.#ageMs(this.#load.sustainedAtMs) < RECENT_MS && !isOutageLasting
   }
 
   /** True after 10 s without a failure, and without a registry call that took over half a second for any reason. */
-  get hasStoreWorkedWell(): boolean {
+  get hasRunWithoutTrouble(): boolean {
     const isWaiting = this.#ageMs(this.#callStartedAtMs) > RELIABLE_SLOW_MS
     return !isWaiting && !this.hasLastCallFailed && this.#ageMs(this.#slowOrFailedAtMs) >= RELIABLE_AFTER_MS
   }
@@ -95,13 +84,12 @@ export class Measurements {
     return this.#failures.splice(0)
   }
 
-  /** Call this every `TICK_MS`. The first tick has no idle time to measure, so a new server starts out as busy. */
+  /** Call this every `TICK_MS`. */
   tick({ isInOutage, isFlapping }: StoreProbes): void {
-    const totalIdleMs = this.#idleMs()
+    const totalIdleMs = this.#load.idleMs()
     const idleMs = totalIdleMs - (this.#idleAtLastTickMs ?? totalIdleMs)
     this.#idleAtLastTickMs = totalIdleMs
     this.#ticksInOutage = isInOutage ? this.#ticksInOutage + 1 : 0
-    this.#trackBusyPeriod(idleMs)
 
     if (idleMs > TICK_MS + SLOW_MS) {
       this.#frozenAtMs = this.#runtime.monotonicNowMs()
@@ -113,12 +101,12 @@ export class Measurements {
 
   /** Runs a registry call, and resolves with true if it was fast. */
   async timeCall(call: () => Promise<void>): Promise<boolean> {
-    const idleBeforeMs = this.#idleMs()
+    const idleBeforeMs = this.#load.idleMs()
     this.#callStartedAtMs = this.#runtime.monotonicNowMs()
     try {
       await call()
       this.hasLastCallFailed = false
-      const wasSlow = this.#idleMs() - idleBeforeMs > SLOW_MS
+      const wasSlow = this.#load.idleMs() - idleBeforeMs > SLOW_MS
       if (wasSlow) this.#recordFailure('slow')
       return !wasSlow
     } catch (error) {
@@ -130,17 +118,6 @@ export class Measurements {
       if (nowMs - this.#callStartedAtMs > RELIABLE_SLOW_MS) this.#slowOrFailedAtMs = nowMs
       this.#callStartedAtMs = Infinity
     }
-  }
-
-  #trackBusyPeriod(idleMs: number): void {
-    if (idleMs >= MIN_IDLE_MS) {
-      // A freeze skips ticks, so count those too.
-      this.#ticksSinceBusy += Math.max(1, Math.round(idleMs / TICK_MS))
-      return
-    }
-    const isNewPeriod = this.#ticksSinceBusy * TICK_MS >= MAX_LULL_MS
-    if (isNewPeriod) this.#busySinceMs = this.#runtime.wallNowMs() - TICK_MS
-    this.#ticksSinceBusy = 0
   }
 
   #recordFailure(problem: HealthProblem): void {

@@ -13,7 +13,7 @@ export const STOPPED_AFTER_RENEWALS = 2
  * background duties, and its region can become unavailable.
  */
 export const STALE_AFTER_RENEWALS = 3
-/** About an hour. A match that nobody follows can be read long after its servers have failed. */
+/** About an hour. A match without followers can be read long after its servers have failed. */
 const FORGET_AFTER_RENEWALS = 1_800
 
 /** What the leases have shown about one run of another server. A run lasts from a server's start until it stops. */

@@ -2,6 +2,7 @@ import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { between } from '../../../base/rng.ts'
 import { type Deadline, every, type Runtime, withDeadline } from '../../../base/runtime-port.ts'
+import type { ServerLoad } from '../../admission/server-load.ts'
 import {
   addOutage,
   GRACE_MS,
@@ -28,12 +29,7 @@ const FLAPPING_WINDOW_MS = 30_000
 
 export interface OutageMonitorDeps {
   readonly store: { check(deadline: Deadline): Promise<void> }
-  /**
-   * Returns the total time for which this server's own work has blocked its event loop. Only long turns count, because
-   * a loop that is busy with many short ones still reads a probe's response promptly.
-   */
-  readonly blockedMs: () => number
-  readonly saturation: { readonly isLoopSaturated: boolean }
+  readonly load: Pick<ServerLoad, 'isLoopSaturated' | 'longTurnMs'>
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -42,25 +38,22 @@ export interface OutageMonitorDeps {
  * Probes the store, and remembers this server's recent outages. An outage is a gap between two successful probes, so it
  * also covers a frozen process. The gap is measured in wall time, which keeps running while a machine is suspended.
  *
- * Clients must not be able to cause an outage, so probes bypass the store's limit, and the time for which the server's
- * own work delays a probe does not count.
+ * Clients must not be able to cause an outage, so probes bypass the store's limit, and the time that the server spends
+ * working in long turns does not count. Short turns do count, because a probe's response is still read promptly.
  */
 export class OutageMonitor {
   /** When the cluster last came back from an outage, as of this server's start. */
   restartedAtMs = -Infinity
-  /**
-   * The last lease renewal of any server.
-   * If it is not set before `start`, all earlier time counts as an outage at first.
-   */
+  /** The last lease renewal of any server. Unless it is set before `start`, all earlier time is an outage at first. */
   lastRenewal: PeerOutages | undefined
   readonly #deps: OutageMonitorDeps
   readonly #stop = new AbortController()
   #ended: readonly Outage[] = []
   /** Undefined until the monitor starts. */
-  #lastSuccess: { readonly atMs: number; readonly blockedMs: number } | undefined
+  #lastSuccess: { readonly atMs: number; readonly longTurnMs: number } | undefined
   #probesSinceSuccess = 0
-  /** The blocked time since the last success, as last measured. */
-  #knownBlockedMs = 0
+  /** The time in long turns since the last success, as last measured. */
+  #knownLongTurnMs = 0
   /** When the latest probes failed, newest first. */
   #failedAtMs: readonly number[] = []
   /** Undefined until the registry has been read. */
@@ -81,6 +74,7 @@ export class OutageMonitor {
     return this.#peers ? this.outages.filter(({ isLocal }) => !isLocal) : undefined
   }
 
+  /** True if the match clocks must stop, because no probe has succeeded for 3 s. */
   get isInOutage(): boolean {
     return this.#current() !== undefined
   }
@@ -90,8 +84,7 @@ export class OutageMonitor {
    * healthy store can be silent for seconds. Such a server counts its probes instead of the time.
    */
   get hasLostStore(): boolean {
-    const { saturation } = this.#deps
-    return saturation.isLoopSaturated
+    return this.#deps.load.isLoopSaturated
       ? this.#probesSinceSuccess > MAX_PROBES_WITHOUT_SUCCESS
       : this.isInOutage
   }
@@ -109,7 +102,8 @@ export class OutageMonitor {
     return this.isInOutage ? `${startMs} ${Math.floor((endMs - startMs) / PHASE_MS)}` : String(endMs)
   }
 
-  get canUseStore(): boolean {
+  /** True if a probe has just succeeded. It is false well before a stall becomes an outage. */
+  get isStoreResponding(): boolean {
     return this.#deps.runtime.wallNowMs() - (this.#lastSuccess?.atMs ?? -Infinity) < RECENT_SUCCESS_MS
   }
 
@@ -146,9 +140,9 @@ export class OutageMonitor {
 
   async #probe(): Promise<void> {
     const { store, runtime, log } = this.#deps
-    // A blocked event loop would otherwise let every probe time out before its response is read.
+    // Long turns would otherwise let every probe time out before its response is read.
     const timeoutMs = Math.min(
-      MIN_OUTAGE_MS + TURNS_PER_PROBE * this.#blockedSinceSuccessMs(),
+      MIN_OUTAGE_MS + TURNS_PER_PROBE * this.#longTurnsSinceSuccessMs(),
       MAX_PROBE_TIMEOUT_MS,
     )
     this.#probesSinceSuccess += 1
@@ -162,11 +156,11 @@ export class OutageMonitor {
   }
 
   #recordSuccess(): void {
-    const { blockedMs, runtime, log } = this.#deps
+    const { load, runtime, log } = this.#deps
     const outage = this.#current()
-    this.#lastSuccess = { atMs: runtime.wallNowMs(), blockedMs: blockedMs() }
+    this.#lastSuccess = { atMs: runtime.wallNowMs(), longTurnMs: load.longTurnMs() }
     this.#probesSinceSuccess = 0
-    this.#knownBlockedMs = 0
+    this.#knownLongTurnMs = 0
     // After this server's clock has been set back, an outage in the future would pause its matches.
     this.#ended = this.#ended.filter(({ endMs }) => endMs <= runtime.wallNowMs() + GRACE_MS)
     if (!outage) return
@@ -186,14 +180,14 @@ export class OutageMonitor {
 
     const startMs = this.#lastSuccess.atMs
     const endMs = this.#deps.runtime.wallNowMs()
-    // Every reading of a match clock comes here, and measuring the blocked time takes a system call.
-    if (endMs - startMs - this.#knownBlockedMs < MIN_OUTAGE_MS) return undefined
+    // Every reading of a match clock comes here, and measuring the long turns takes a system call.
+    if (endMs - startMs - this.#knownLongTurnMs < MIN_OUTAGE_MS) return undefined
 
-    this.#knownBlockedMs = this.#blockedSinceSuccessMs()
-    return endMs - startMs - this.#knownBlockedMs >= MIN_OUTAGE_MS ? { startMs, endMs } : undefined
+    this.#knownLongTurnMs = this.#longTurnsSinceSuccessMs()
+    return endMs - startMs - this.#knownLongTurnMs >= MIN_OUTAGE_MS ? { startMs, endMs } : undefined
   }
 
-  #blockedSinceSuccessMs(): number {
-    return this.#deps.blockedMs() - (this.#lastSuccess?.blockedMs ?? 0)
+  #longTurnsSinceSuccessMs(): number {
+    return this.#deps.load.longTurnMs() - (this.#lastSuccess?.longTurnMs ?? 0)
   }
 }

@@ -23,9 +23,9 @@ itNeeding('Linux')(
     const threadsBefore = countThreads()
 
     // On a busy machine, a call can be interrupted before it reaches the search.
-    await eventually('a call is stuck', () => search(STUCK_LENGTH, 20).isBusy)
+    await eventually('a call is stuck', () => search(STUCK_LENGTH, 20).wasSkipped)
     for (let call = 0; call < 5; call++)
-      expect(search(STUCK_LENGTH, 20)).toMatchObject({ isBusy: true, result: { isInterrupted: true } })
+      expect(search(STUCK_LENGTH, 20)).toMatchObject({ wasSkipped: true, result: { isInterrupted: true } })
     // The worker has a timer's thread while it runs a call.
     expect(countThreads() - threadsBefore).toBeLessThanOrEqual(1)
 

@@ -68,7 +68,7 @@ export async function startStoredServer(store: Env, startMs: number, seed: numbe
   const config = loadConfig(environment)
   const token = (await callCli(['token', `fuzz-${seed}`], { environment })).stdout.trim()
   const state = { log, lifecycle, port: () => config.port, isStopping: () => false }
-  const { idleMs: _idleMs, blockedMs: _blockedMs, ...services } = await openServices(config, {}, state)
+  const { idleMs: _idleMs, longTurnMs: _blockedMs, ...services } = await openServices(config, {}, state)
   // The store keeps its real timers, which its calls need in order to finish.
   Object.assign(services.runtime, { wallNowMs, clockUncertaintyMs: () => 0 })
   // Cassandra's clock does not follow virtual time.

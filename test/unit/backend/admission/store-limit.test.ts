@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { AdaptiveLimit, INITIAL_LIMIT, MIN_LIMIT } from '#src/backend/admission/adaptive-limit.ts'
+import { ServerLoad } from '#src/backend/admission/server-load.ts'
 import { MAX_QUEUED_CALLS, StoreLimit } from '#src/backend/admission/store-limit.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { type Priority, withDeadline, within } from '#src/base/runtime-port.ts'
@@ -32,7 +33,17 @@ describe('the queue', () => {
       inFlight.shift()?.()
       return advance(0)
     }
-    return { runtime, advance, limit, call, started, finishOne, firstDeadline, warnings }
+    return {
+      runtime,
+      advance,
+      limit,
+      load: new ServerLoad({ storeLimit: limit, runtime }),
+      call,
+      started,
+      finishOne,
+      firstDeadline,
+      warnings,
+    }
   }
 
   it('[LOAD-2] starts calls by priority, in proportions that starve no priority', async () => {
@@ -69,7 +80,7 @@ describe('the queue', () => {
   })
 
   it('[LOAD-3] never sends a call that has waited for half of its time, and reports the overload', async () => {
-    const { advance, limit, call, started, finishOne, warnings } = fullLimit()
+    const { advance, limit, load, call, started, finishOne, warnings } = fullLimit()
     const results = Promise.all([call('late', 'low'), call('late', 'low')])
     await advance(TIMEOUT_MS / 2)
     expect(limit.count('queued')).toContainEqual(['low', 2])
@@ -77,9 +88,9 @@ describe('the queue', () => {
     expect(await results).toEqual([SHED, SHED])
     expect(started).toEqual([])
     expect(Object.fromEntries(limit.count('shed'))).toEqual({ move: 0, high: 0, normal: 0, low: 2 })
-    expect([limit.isOverloaded, limit.isSheddingHighPriority, warnings.length]).toEqual([true, false, 1])
+    expect([load.isStoreSaturated, load.isHighPriorityLate, warnings.length]).toEqual([true, false, 1])
     await advance(5_000)
-    expect(limit.isOverloaded).toBe(false)
+    expect(load.isStoreSaturated).toBe(false)
   })
 
   it('[LOAD-3] rejects a queued call at its deadline, even if the store never responds', async () => {
@@ -90,18 +101,18 @@ describe('the queue', () => {
   })
 
   it('[LOAD-3] drops the call of a client that has disconnected, without reporting overload', async () => {
-    const { runtime, limit, call, started, finishOne } = fullLimit()
+    const { runtime, load, call, started, finishOne } = fullLimit()
     const deadline = runtime.deadline(TIMEOUT_MS)
     const result = call('abandoned', 'normal', deadline)
     void call('waiting')
     deadline.cancel('the client disconnected')
     expect(await result).toMatchObject({ stateChanged: 'no' })
     await finishOne()
-    expect([started, limit.isOverloaded]).toEqual([['waiting'], false])
+    expect([started, load.isStoreSaturated]).toEqual([['waiting'], false])
   })
 
   it('[LOAD-1740] lets moves wait in order, without starving a returning player', async () => {
-    const { limit, call, runtime, advance, started, finishOne } = fullLimit()
+    const { load, call, runtime, advance, started, finishOne } = fullLimit()
     for (let index = 0; index < 20; index++) void call(`move ${index}`, 'move', runtime.deadline(60_000))
     await advance(10_000)
     void call('reconnect', 'high')
@@ -109,7 +120,7 @@ describe('the queue', () => {
     while (started.length < 10) await finishOne()
     expect([started.slice(0, 2), started.includes('reconnect')]).toEqual([['move 0', 'move 1'], true])
     // After a failure, such a wait starts a surge.
-    expect(limit.isSheddingHighPriority).toBe(true)
+    expect(load.isHighPriorityLate).toBe(true)
   })
 
   it('[LOAD-3] is bounded for each priority separately', async () => {

@@ -34,7 +34,7 @@ function createCluster() {
   function addServer(region: string, name = region) {
     const state = {
       isWatched: false,
-      isOverloaded: false,
+      isStoreSaturated: false,
       activeSessions: 0,
       connectedPlayers: 0,
       checks: 0,
@@ -253,7 +253,7 @@ describe('the store health', () => {
   it('[LOAD-6] includes which servers find the store overloaded', async () => {
     const { addServer, advance } = createCluster()
     const [main, eu] = [addServer('main'), addServer('eu')]
-    main.state.isWatched = eu.state.isOverloaded = true
+    main.state.isWatched = eu.state.isStoreSaturated = true
     await advance(3_000)
     expect(main.stats.storeHealth()).toMatchObject([
       { region: 'eu', isOverloaded: true },

@@ -65,22 +65,21 @@ describe('a saturated server', () => {
   const PING = { type: 'ping' }
 
   async function createSaturatedServer(sockets: number) {
-    const saturation = { isLoopSaturated: false }
-    const storeLimit = { isOverloaded: false }
-    const outageMonitor = { canUseStore: true, hasLostStore: false }
-    const server = await createFeeds({ saturation, storeLimit, outageMonitor })
+    const load = { isLoopSaturated: false, isStoreSaturated: false }
+    const outageMonitor = { isStoreResponding: true, hasLostStore: false }
+    const server = await createFeeds({ load, outageMonitor })
 
     // An operator can open any number of sockets for one session.
     const connect = () => server.connect({ caller: { kind: 'operator', name: 'olga', readOnly: false } })
     const [client, other] = [await connect(), await connect()]
     for (let count = 2; count < sockets; count++) await connect()
     await server.advance(100)
-    return { ...server, saturation, storeLimit, outageMonitor, client, other }
+    return { ...server, load, outageMonitor, client, other }
   }
 
   it('[LOAD-23] stops all pings with the first one that it gets, and keeps them stopped', async () => {
-    const { saturation, client, other, advance } = await createSaturatedServer(50)
-    saturation.isLoopSaturated = true
+    const { load, client, other, advance } = await createSaturatedServer(50)
+    load.isLoopSaturated = true
     other.say(PING)
     expect([other.take('pong').length, client.take('busy').length]).toEqual([1, 1])
 
@@ -89,32 +88,32 @@ describe('a saturated server', () => {
       expect([1, 2]).toContain(client.take('busy').length)
     }
 
-    saturation.isLoopSaturated = false
+    load.isLoopSaturated = false
     await advance(BUSY_LASTS_MS)
     expect(client.take('busy')).toEqual([])
   })
 
   it('[LOAD-23] lets a few sockets keep pinging', async () => {
-    const { saturation, client, advance } = await createSaturatedServer(2)
-    saturation.isLoopSaturated = true
+    const { load, client, advance } = await createSaturatedServer(2)
+    load.isLoopSaturated = true
     await advance(BUSY_LASTS_MS)
     expect(client.take('busy')).toEqual([])
   })
 
   it('[LOAD-23] does not hold its players once it has lost the store', async () => {
-    const { saturation, outageMonitor, client, advance } = await createSaturatedServer(50)
-    saturation.isLoopSaturated = outageMonitor.hasLostStore = true
+    const { load, outageMonitor, client, advance } = await createSaturatedServer(50)
+    load.isLoopSaturated = outageMonitor.hasLostStore = true
     await advance(BUSY_LASTS_MS)
     expect(client.take('busy')).toEqual([])
   })
 
   it('[LOAD-23] is also busy while the store is overloaded, unless the store hangs', async () => {
-    const { storeLimit, outageMonitor, client, advance } = await createSaturatedServer(2)
-    storeLimit.isOverloaded = true
+    const { load, outageMonitor, client, advance } = await createSaturatedServer(2)
+    load.isStoreSaturated = true
     await advance(1_000)
     expect(client.take('busy')).toHaveLength(1)
 
-    outageMonitor.canUseStore = false
+    outageMonitor.isStoreResponding = false
     await advance(BUSY_LASTS_MS)
     expect(client.take('busy')).toEqual([])
   })

@@ -64,7 +64,7 @@ it('[LIVE-4] a full server relocates all of its sessions, but not in one burst',
   const sessions = new FollowedSessions({
     generation: 0,
     peers: { isSurging: false },
-    storeLimit: { isOverloaded: false },
+    load: { isStoreSaturated: false },
     store: {
       keepAlive: async (id) => ({ session: sessionOf(id) }),
       relocate: async (id) => ({

@@ -5,17 +5,17 @@ import { createFeeds } from '#support/backend/feeds-fixture.ts'
 
 const TTL_MS = 300_000
 
-async function createServer({ isOverloaded = true, ttlMs = 0 } = {}) {
-  const storeLimit = { isOverloaded }
+async function createServer({ isStoreSaturated = true, ttlMs = 0 } = {}) {
+  const load = { isStoreSaturated, isLoopSaturated: false }
   const peers = { isSurging: false }
-  const deps = { storeLimit, peers, isSilent: async () => true }
+  const deps = { load, peers, isSilent: async () => true }
   const server = await createFeeds(deps, { ...DEFAULT_SESSION_SETTINGS, ttlMs })
   const keepAlive = jest.spyOn(server.store, 'keepAlive')
   const relocate = jest.spyOn(server.store, 'relocate')
 
   return {
     ...server,
-    storeLimit,
+    load,
     peers,
     keepAlive,
     resume: () => server.connect({ unreachable: 'eu', playing: 'true' }),
@@ -30,8 +30,8 @@ describe("a returning player's session", () => {
     [30_000, true],
   ])(
     '[LOAD-25] is polled and relocated with low priority after %i ms (overload: %s)',
-    async (ms, isOverloaded) => {
-      const { resume, calls, advance, find } = await createServer({ isOverloaded })
+    async (ms, isStoreSaturated) => {
+      const { resume, calls, advance, find } = await createServer({ isStoreSaturated })
       await resume()
       await advance(ms - 1)
       expect(calls()).toEqual([])
@@ -43,7 +43,7 @@ describe("a returning player's session", () => {
   )
 
   it('[LOAD-25] also waits while only another server is overloaded', async () => {
-    const { resume, calls, peers, advance } = await createServer({ isOverloaded: false })
+    const { resume, calls, peers, advance } = await createServer({ isStoreSaturated: false })
     peers.isSurging = true
     await resume()
     await advance(20_000)
@@ -51,12 +51,12 @@ describe("a returning player's session", () => {
   })
 
   it('[LOAD-25] catches up on a missed change as soon as the overload ends', async () => {
-    const { resume, exit, storeLimit, advance } = await createServer()
+    const { resume, exit, load, advance } = await createServer()
     const client = await resume()
     await exit()
     await advance(5_000)
 
-    storeLimit.isOverloaded = false
+    load.isStoreSaturated = false
     await advance(1_000)
     expect(client.closed).toBeDefined()
   })

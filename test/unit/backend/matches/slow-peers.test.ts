@@ -69,7 +69,7 @@ async function startDuel() {
       faults.responseMs.main = 3_000
       if (cause === 'every server is saturated') {
         faults.responseMs.regional = 3_000
-        Object.assign(faults.saturation, { isSaturated: true, isLoopSaturated: true })
+        Object.assign(faults.load, { isSaturated: true, isLoopSaturated: true })
       } else {
         // A busy server always has some message to acknowledge.
         void (async () => {
@@ -164,11 +164,11 @@ describe('a match without changes', () => {
   it('[LOAD-2333] is polled every 30 s while its servers are saturated, and at once afterward', async () => {
     const { match, faults, advance, polls } = await startDuel()
     await match.move('ann', 1)
-    faults.saturation.isSaturated = true
+    faults.load.isSaturated = true
     await advance(75_000)
     expect(polls()).toBe(2 * 2)
 
-    faults.saturation.isSaturated = false
+    faults.load.isSaturated = false
     await advance(2_000)
     expect(polls()).toBe(2 * 3)
   })
@@ -202,7 +202,7 @@ describe('a write notice', () => {
 
   it('[LOAD-2334] is sent by a saturated server only after a conflict', async () => {
     const { match, bobMoves, faults, advance, notices, annSees } = await startWithSlowWrites(1_000)
-    faults.saturation.isSaturated = true
+    faults.load.isSaturated = true
     void bobMoves('alone')
     await advance(2_000)
     expect([annSees(), notices]).toEqual([['alone'], []])

@@ -42,7 +42,7 @@ describe('metrics', () => {
     metrics.observe({
       activeSessions: () => active,
       storeLimit: new StoreLimit(manualRuntime().runtime, silentLogger),
-      saturation: { ratio: 0.85 },
+      load: { ratio: 0.85 },
       liveFeeds: () => 3,
       feedsByClient: () => new Map(),
       discovery: { canRenewLease: true, leases: [], runId: '' },

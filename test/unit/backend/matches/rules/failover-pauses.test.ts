@@ -112,11 +112,11 @@ describe("the match clock when a member's server fails", () => {
     await advance(6_000)
 
     lease.isReadable = false
-    faults.storeLimit.isSheddingHighPriority = true
+    faults.load.isHighPriorityLate = true
     await advance(20_000)
     expect(await events()).toEqual([])
 
-    faults.storeLimit.isSheddingHighPriority = false
+    faults.load.isHighPriorityLate = false
     await advance(20_000)
     expect(await events()).toEqual(['timer'])
   })

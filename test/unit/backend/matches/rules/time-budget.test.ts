@@ -4,7 +4,11 @@ import { TimeBudget, TIMEOUT_MS } from '#src/backend/matches/rules/time-budget.t
 it('[MATCH-232] a call that finds the runner busy holds back timers, and costs its caller nothing', () => {
   const budget = new TimeBudget({ monotonicNowMs: () => 0 })
   for (let call = 0; call < 10; call++)
-    budget.charge('ann', { result: { isInterrupted: true }, cpuMs: 0, reloadMs: 0, isBusy: true }, TIMEOUT_MS)
+    budget.charge(
+      'ann',
+      { result: { isInterrupted: true }, cpuMs: 0, reloadMs: 0, wasSkipped: true },
+      TIMEOUT_MS,
+    )
 
-  expect([budget.isOverloaded, budget.admit('ann')]).toEqual([true, true])
+  expect([budget.hasThrottledLightCaller, budget.admit('ann')]).toEqual([true, true])
 })

@@ -11,7 +11,7 @@ function peerThatRespondsAfter(responseMs: number) {
       await runtime.sleep(Math.min(responseMs, timeoutMs))
       return responseMs < timeoutMs
     },
-    saturation: { isLoopSaturated: false },
+    load: { isLoopSaturated: false },
     runtime,
   })
   return { peers, topics, advance }

@@ -6,6 +6,7 @@ import { RegionHealth } from '#src/backend/regions/failover/region-health.ts'
 import { KnownServers } from '#src/backend/regions/discovery/known-servers.ts'
 import { type RegistryRow, parseRegistryRows } from '#src/backend/regions/discovery/server-registry.ts'
 import { ServerDiscovery } from '#src/backend/regions/discovery/server-discovery.ts'
+import { idleLoad } from '#support/idle-load.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import {
   fleet,
@@ -222,11 +223,11 @@ describe('region failure detection', () => {
     let readMs = 3_000
     const peerLeases = new PeerLeases(runtime)
     const discovery = new ServerDiscovery({
-      saturation: { isLoopSaturated: false },
-      health: new ServerHealth({ registry: {}, peerLeases, runtime, log: silentLogger }),
+      load: { isLoopSaturated: false },
+      health: new ServerHealth({ registry: {}, peerLeases, load: idleLoad(), runtime, log: silentLogger }),
       peerLeases,
       outageMonitor: NO_OUTAGES,
-      peerMonitor: () => ({ update: () => {}, isOverloaded: false, isBlocked: () => false }),
+      peerMonitor: () => ({ update: () => {}, needsSurge: false, isBlocked: () => false }),
       registry: {
         renewLease: async () => {},
         async read() {

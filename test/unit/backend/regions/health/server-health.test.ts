@@ -1,4 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
+import { ServerLoad } from '#src/backend/admission/server-load.ts'
+import { StoreLimit } from '#src/backend/admission/store-limit.ts'
 import type { ServerLease } from '#src/backend/regions/discovery/server-registry.ts'
 import { setInitialTime } from '#src/backend/regions/health/clock-check.ts'
 import { PeerLeases } from '#src/backend/regions/health/peer-leases.ts'
@@ -40,7 +42,7 @@ function createCluster(nodeErrorsMs = [0]) {
 
     const faults = {
       call: async () => {},
-      isBusy: false,
+      isSaturated: false,
       isInMesh: true,
       isInOutage: false,
       isFlapping: false,
@@ -49,7 +51,7 @@ function createCluster(nodeErrorsMs = [0]) {
       nodeErrorsMs.map((errorMs) => ({ node: 'node', nowMs: Promise.resolve(clock.trueMs() + errorMs) }))
     const idle = { totalMs: 0, readAtMs: scheduler.nowMs }
     const idleMs = () => {
-      if (!faults.isBusy) idle.totalMs += scheduler.nowMs - idle.readAtMs
+      if (!faults.isSaturated) idle.totalMs += scheduler.nowMs - idle.readAtMs
       idle.readAtMs = scheduler.nowMs
       return idle.totalMs
     }
@@ -57,7 +59,7 @@ function createCluster(nodeErrorsMs = [0]) {
     const health = new ServerHealth({
       registry: { readClocks },
       peerLeases,
-      idleMs,
+      load: new ServerLoad({ storeLimit: new StoreLimit(runtime, silentLogger), idleMs, runtime }),
       runtime,
       log: silentLogger,
     })
@@ -132,27 +134,6 @@ it("[HEALTH-4] a server corrects its wrong clock even if it starts right after t
 
   setInitialTime(runtime, { leadMs: -HOUR_MS, errorMs: 0 }, { servers: [firstLease] })
   expect(runtime.wallNowMs()).toBe(clock.trueMs())
-})
-
-it('[MATCH-1400] a busy period continues after a short lull, but not after a long one', async () => {
-  const { a, run } = await startPair()
-  const pass = async (isBusy: boolean, ms: number) => {
-    a.faults.isBusy = isBusy
-    await run(ms)
-    return a.health.measured.busySinceMs
-  }
-  const sinceMs = await pass(true, 3_000)
-  expect(sinceMs).toBeDefined()
-  expect([await pass(false, 1_000), await pass(true, 1_000), await pass(false, 2_000)]).toEqual([
-    sinceMs,
-    sinceMs,
-    undefined,
-  ])
-
-  await pass(false, 3_000)
-  expect(await pass(true, 1_000)).toBe(sinceMs)
-  await pass(false, 8_000)
-  expect(await pass(true, 1_000)).not.toBe(sinceMs)
 })
 
 describe.each(FAULTS)('the problem "%s"', (problem, setFault) => {
@@ -230,10 +211,10 @@ describe('the store', () => {
     expect(await run(7_000)).toEqual([])
   })
 
-  it('[HEALTH-2] does not count as slow or failing while players keep the server busy', async () => {
+  it('[HEALTH-2] does not count as slow or failing while players saturate the server', async () => {
     const { a, add, run } = await startPair()
     add()
-    a.faults.isBusy = true
+    a.faults.isSaturated = true
     a.faults.isInMesh = false
     a.faults.call = () => a.runtime.sleep(1_500)
     expect(await run(MINUTE_MS)).toEqual([])
@@ -247,9 +228,9 @@ describe('the store', () => {
     }
   })
 
-  it('[HEALTH-1] makes even a busy server unhealthy once every probe has failed for several seconds', async () => {
+  it('[HEALTH-1] makes even a saturated server unhealthy once every probe has failed for several seconds', async () => {
     const { a, run } = await startPair()
-    a.faults.isBusy = true
+    a.faults.isSaturated = true
     await run(5_000)
     a.faults.isInOutage = true
     expect(await run(10_000)).toEqual(['store'])
@@ -411,9 +392,9 @@ it("[HEALTH-5] a laptop's servers stay healthy after it sleeps, even if the stor
 it('[HEALTH-4] a server whose virtual machine was paused decides nothing until it has caught up', async () => {
   const { a, run } = await startPair()
   a.runtime.clock.correct(-MINUTE_MS)
-  expect(a.health.mayUseStore).toBe(false)
+  expect(a.health.mayDecide).toBe(false)
   await run(2_000)
-  expect([a.health.mayUseStore, a.errorMs()]).toEqual([true, 0])
+  expect([a.health.mayDecide, a.errorMs()]).toEqual([true, 0])
 })
 
 it('[HEALTH-2] a server that starts right after an outage of the store makes no other server unhealthy', async () => {

@@ -11,12 +11,16 @@ const hang = (deadline: Deadline) => within(deadline, 'the probe', new Promise<v
 
 async function startMonitor(stoppedMs?: number) {
   const { runtime, advance, setClock } = manualRuntime()
-  const loop = { blockedMs: 0, isLoopSaturated: false }
+  const loop = { longTurnMs: 0, isLoopSaturated: false }
   const store = { check: async (_deadline: Deadline) => {} }
   const monitor = new OutageMonitor({
     store,
-    blockedMs: () => loop.blockedMs,
-    saturation: loop,
+    load: {
+      longTurnMs: () => loop.longTurnMs,
+      get isLoopSaturated() {
+        return loop.isLoopSaturated
+      },
+    },
     runtime,
     log: silentLogger,
   })
@@ -38,7 +42,7 @@ describe('the outage monitor', () => {
     expect(monitor.hasLostStore).toBe(false)
 
     // A flood hides the outage itself.
-    if (isLoopSaturated) loop.blockedMs += ms
+    if (isLoopSaturated) loop.longTurnMs += ms
     await advance(ms - 2_000)
     expect(monitor.hasLostStore).toBe(true)
   })
@@ -53,7 +57,7 @@ describe('the outage monitor', () => {
   it('[MATCH-207] counts a freeze, unless the server spent it working', async () => {
     const { monitor, loop, freeze } = await startMonitor()
     freeze(10_000)
-    loop.blockedMs += 10_000
+    loop.longTurnMs += 10_000
     expect(monitor.isInOutage).toBe(false)
     freeze(3_000)
     expect(monitor.isInOutage).toBe(true)
@@ -70,7 +74,7 @@ describe('the outage monitor', () => {
       store.check = (deadline) =>
         latencyMs === Infinity ? hang(deadline) : within(deadline, 'the probe', runtime.sleep(latencyMs))
       for (let turn = 0; turn < 30; turn++) {
-        loop.blockedMs += 750
+        loop.longTurnMs += 750
         await advance(1_000)
       }
       expect(monitor.outages.at(-1)?.endMs !== outages.at(-1)?.endMs).toBe(isOutage)

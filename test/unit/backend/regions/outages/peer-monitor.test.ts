@@ -1,31 +1,34 @@
 import { describe, expect, it } from '@jest/globals'
 import { monitorPeers } from '#support/failure-detection.ts'
+import { idleLoad } from '#support/idle-load.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
-import { IDLE_STORE_LIMIT, NO_PEERS } from '#support/memory-matches.ts'
+import { NO_PEERS } from '#support/memory-matches.ts'
 import { mainAndEu, Servers } from '#support/shared-store-servers.ts'
 
 const IDLE = {
   discovery: NO_PEERS,
-  storeLimit: IDLE_STORE_LIMIT,
-  health: { measured: {}, clock: {} },
+  load: idleLoad(),
+  health: { clock: {} },
   outageMonitor: { restartedAtMs: -Infinity },
 }
 
-describe('a busy server', () => {
+describe('a saturated server', () => {
   /** Returns the surges in the two minutes after the event, in seconds. */
-  async function surgesAfter(event: string, isBusyAt: (second: number) => boolean): Promise<number[][]> {
+  async function surgesAfter(event: string, isSaturatedAt: (second: number) => boolean): Promise<number[][]> {
     const { runtime, advance } = manualRuntime()
     const atMs = runtime.wallNowMs()
-    const measured = { busySinceMs: undefined as number | undefined }
+    const load = idleLoad()
     const outageMonitor = { restartedAtMs: event === 'restart' ? atMs : -Infinity }
     const { peerMonitor: peers, readLeases } = monitorPeers({
       ...IDLE,
-      health: { measured, clock: {} },
+      load,
       outageMonitor,
       runtime,
     })
     for (let second = 0; second < 120; second += 2) {
-      measured.busySinceMs = isBusyAt(second) ? (measured.busySinceMs ?? runtime.wallNowMs()) : undefined
+      load.sustainedSinceMs = isSaturatedAt(second)
+        ? (load.sustainedSinceMs ?? runtime.wallNowMs())
+        : undefined
       readLeases(event === 'failure' ? [{ runId: 'crashed', renewedAt: atMs }] : [])
       await advance(2_000)
     }
@@ -48,13 +51,13 @@ describe('a busy server', () => {
   })
 })
 
-describe.each([2, 4])('a busy main server in a cluster of %i', (size) => {
+describe.each([2, 4])('a saturated main server in a cluster of %i', (size) => {
   async function startCluster() {
     const world = new Servers()
     const [main, eu] = [world.start('main'), world.start('eu')]
     for (const name of ['us', 'asia'].slice(0, size - 2)) world.start(name)
     await world.play(10_000)
-    main.measured.busySinceMs = main.runtime.wallNowMs()
+    main.load.sustainedSinceMs = main.runtime.wallNowMs()
     return { world, main, eu }
   }
 
@@ -189,8 +192,8 @@ it('[MATCH-427] a server in a crash loop does not let overload stop the clocks f
 
 it('[MATCH-427] a surge ends even if a clock jump is reversed during it', async () => {
   const { runtime, advance, setClock } = manualRuntime()
-  const storeLimit = { isSheddingHighPriority: true }
-  const { peerMonitor: peers, readLeases } = monitorPeers({ ...IDLE, storeLimit, runtime })
+  const load = { ...idleLoad(), isHighPriorityLate: true }
+  const { peerMonitor: peers, readLeases } = monitorPeers({ ...IDLE, load, runtime })
   setClock(3_600_000)
   const lastRenewal = { runId: 'crashed', renewedAt: runtime.wallNowMs() }
   for (let renewal = 0; renewal < 3; renewal += 1) {
@@ -199,7 +202,7 @@ it('[MATCH-427] a surge ends even if a clock jump is reversed during it', async 
   }
   expect(peers.isSurging).toBe(true)
 
-  storeLimit.isSheddingHighPriority = false
+  load.isHighPriorityLate = false
   setClock(-3_600_000)
   readLeases([lastRenewal])
 

@@ -1,6 +1,6 @@
 import { mock } from 'node:test'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import { BlockedTime } from '#src/platform/blocked-time.ts'
+import { LongTurns } from '#src/platform/long-turns.ts'
 import { startCpuTimer } from '#src/platform/cpu-timer.ts'
 import { enableMockTimers } from '#support/mock-timers.ts'
 
@@ -11,15 +11,15 @@ afterEach(() => mock.timers.reset())
 
 function fakeLoop() {
   const times = { activeMs: 0, cpuMs: 0 }
-  const blockedTime = new BlockedTime(() => ({ ...times }))
+  const longTurns = new LongTurns(() => ({ ...times }))
 
   /** Runs the event loop until the next sample, and returns the blocked time that this has added. */
   function run(activeMs: number, cpuMs: number): number {
-    const beforeMs = blockedTime.totalMs
+    const beforeMs = longTurns.totalMs
     times.activeMs += activeMs
     times.cpuMs += cpuMs
     mock.timers.tick(SAMPLE_MS)
-    return blockedTime.totalMs - beforeMs
+    return longTurns.totalMs - beforeMs
   }
 
   function runShortTurns(share: number): number[] {
@@ -29,10 +29,10 @@ function fakeLoop() {
 }
 
 it('[MATCH-207] counts a long turn of the real event loop, even before that turn has ended', () => {
-  const blockedTime = new BlockedTime()
+  const longTurns = new LongTurns()
   const readCpuMs = startCpuTimer()
   while (readCpuMs() < 400);
-  expect(blockedTime.totalMs).toBeGreaterThanOrEqual(140)
+  expect(longTurns.totalMs).toBeGreaterThanOrEqual(140)
 })
 
 it('[MATCH-207] does not count work in short turns', () => {

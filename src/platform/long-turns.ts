@@ -24,14 +24,14 @@ function readLoopTimes(): LoopTimes {
 }
 
 /**
- * Measures how long the event loop has been blocked by its own work. A frozen process uses no CPU time, so a freeze
- * does not count. Neither does a busy loop with short turns, which still handles I/O promptly.
+ * Measures the time that the event loop has spent working in long turns. A frozen process uses no CPU time, so a freeze
+ * does not count. Neither does a saturated loop with short turns, which still handles I/O promptly.
  *
  * Work takes longer in a process that gets only part of a core. With a tenth of a core, a garbage collection of 400 ms
- * blocks the loop for 4 seconds. That is overload, and must not stop the match clocks as a freeze does. A long turn
+ * takes a turn of 4 seconds. That is overload, and must not stop the match clocks as a freeze does. A long turn
  * therefore counts as a freeze only if its CPU time, at the recent share of a core, is far too little to explain it.
  */
-export class BlockedTime {
+export class LongTurns {
   readonly #read: () => LoopTimes
   readonly #timer = setInterval(() => this.#sample(), SAMPLE_INTERVAL_MS).unref()
   #sampledMs = 0
@@ -45,7 +45,7 @@ export class BlockedTime {
   }
 
   get totalMs(): number {
-    return this.#sampledMs + this.#blockedMs(this.#since(this.#read()))
+    return this.#sampledMs + this.#longTurnMs(this.#since(this.#read()))
   }
 
   stop(): void {
@@ -56,7 +56,7 @@ export class BlockedTime {
     return { activeMs: activeMs - this.#lastSample.activeMs, cpuMs: cpuMs - this.#lastSample.cpuMs }
   }
 
-  #blockedMs({ activeMs, cpuMs }: LoopTimes): number {
+  #longTurnMs({ activeMs, cpuMs }: LoopTimes): number {
     const share = Math.min(1, this.#recent.cpuMs / this.#recent.activeMs)
     const wasFrozen = activeMs - (SHARE_MARGIN * cpuMs) / share >= MIN_FREEZE_MS
     return Math.max(0, (wasFrozen ? cpuMs : activeMs) - SAMPLE_INTERVAL_MS)
@@ -66,7 +66,7 @@ export class BlockedTime {
     const now = this.#read()
     const sample = this.#since(now)
     this.#lastSample = now
-    this.#sampledMs += this.#blockedMs(sample)
+    this.#sampledMs += this.#longTurnMs(sample)
 
     const weight = MAX_SAMPLE_WEIGHT_MS / Math.max(MAX_SAMPLE_WEIGHT_MS, sample.activeMs)
     this.#recent = {

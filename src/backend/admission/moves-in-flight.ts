@@ -19,7 +19,7 @@ const CHECK_INTERVAL_MS = 250
 export const MIN_DELAYED_MOVES = 16
 export const MIN_DELAY_MS = 1_000
 
-export interface PendingMovesDeps {
+export interface MovesInFlightDeps {
   readonly outageMonitor: { readonly hasLostStore: boolean }
   readonly runtime: Runtime
 }
@@ -40,15 +40,15 @@ interface PendingMove {
 }
 
 /** The moves that this server has received, and has not finished. */
-export class PendingMoves {
-  readonly #deps: PendingMovesDeps
+export class MovesInFlight {
+  readonly #deps: MovesInFlightDeps
   readonly #alarm: Alarm
   readonly #moves = new Set<PendingMove>()
   /** Oldest first. */
   readonly #priorityMoves = new Set<PendingMove>()
   readonly #outcomes = new Map<string, Promise<Match>>()
 
-  constructor(deps: PendingMovesDeps) {
+  constructor(deps: MovesInFlightDeps) {
     this.#deps = deps
     this.#alarm = new Alarm(deps.runtime, () => this.#failIfStoreIsLost())
   }
