@@ -18,6 +18,8 @@ const QUEUES = {
 }
 const BUSY_MS = 4_000
 const MAX_ATTEMPTS = 3
+/** The scripts leave at least 500 ms for a round trip, which a few pauses of this length can use up. */
+const MIN_PAUSE_MS = 150
 
 const services = new AsyncDisposableStack()
 let cluster: Cluster
@@ -46,18 +48,48 @@ async function startMatch({ cleanup, join }: Context, servers = cluster) {
   return { network, player, matchId: opponent.id, expectOneMove }
 }
 
+/** Notices a pause of this process, which runs the servers and the proxy. */
+function watchPauses() {
+  let tickedAtMs = performance.now()
+  let longestGapMs = 0
+  const tick = () => {
+    longestGapMs = Math.max(longestGapMs, performance.now() - tickedAtMs)
+    tickedAtMs = performance.now()
+  }
+  const timer = setInterval(tick, 10)
+
+  return {
+    hasPaused() {
+      // Right after a pause, the timer may not have fired yet.
+      tick()
+      return longestGapMs >= MIN_PAUSE_MS
+    },
+    [Symbol.dispose]: () => clearInterval(timer),
+  }
+}
+
 /**
- * If the machine pauses, a client is right to send a ping or to open another socket, so a failed script is repeated.
- * A client that breaks the rule fails every time.
+ * If the machine pauses, a client is right to send a ping, a copy or a handshake, so a script checks the client's
+ * traffic inside `unlessPaused`. If that check fails after a measured pause, the call returns false, and the script is
+ * repeated once it has ended. Any other failure is final, because no pause excuses a lost or duplicated move.
  */
-function despitePauses(script: (context: Context) => Promise<string | void>) {
+function despitePauses(
+  script: (context: Context, unlessPaused: (check: () => void) => boolean) => Promise<string | void>,
+) {
   return async (context: Context) => {
     for (let attempt = 1; ; attempt++) {
-      try {
-        return await script(context)
-      } catch (error) {
-        if (attempt === MAX_ATTEMPTS) throw error
-      }
+      using pauses = watchPauses()
+      let mustRepeat = false
+      const result = await script(context, (check) => {
+        try {
+          check()
+        } catch (error) {
+          mustRepeat = attempt < MAX_ATTEMPTS && pauses.hasPaused()
+          if (!mustRepeat) throw error
+        }
+        return !mustRepeat
+      })
+      if (!mustRepeat) return result
     }
   }
 }
@@ -84,8 +116,8 @@ function failNextMove(network: FaultyProxy): void {
 
 scenario(
   '[CLIENT-1720] Slow server: a move waits 7 s without a copy, a request or a new socket',
-  despitePauses(async (context) => {
-    const { network, player } = await startMatch(context)
+  despitePauses(async (context, unlessPaused) => {
+    const { network, player, expectOneMove } = await startMatch(context)
     const held = holdMoveResponses(network)
 
     const move = player.call('move', { move: 'mine' })
@@ -94,16 +126,19 @@ scenario(
     // With these, the socket stays alive even if a real pong would be late.
     await network.repeatMessage({ type: 'pong' }, ATTEMPT_TIMEOUT_MS + 2_000)
 
-    expect(network.moves).toMatchObject([{ transport: 'socket' }])
-    expect([network.requests(sentAtMs), network.sockets(sentAtMs)]).toEqual([[], []])
+    unlessPaused(() => {
+      expect(network.moves).toMatchObject([{ transport: 'socket' }])
+      expect([network.requests(sentAtMs), network.sockets(sentAtMs)]).toEqual([[], []])
+    })
     network.sendMessage(response)
     await move
+    await expectOneMove()
   }),
 )
 
 scenario(
   '[CLIENT-1721] Busy server: gets no ping or new socket, and is left once it falls silent',
-  despitePauses(async (context) => {
+  despitePauses(async (context, unlessPaused) => {
     const { network, player } = await startMatch(context)
     const oldServer = network.sockets().at(-1)?.server
     // A ping from before the first `busy` may still be in flight.
@@ -120,16 +155,20 @@ scenario(
     network.sendMessage({ type: 'busy' })
 
     const socket = await player.waitFor('a new socket', () => network.sockets(sinceMs)[0])
+    const hasWaited = unlessPaused(() => {
+      expect(Math.min(socket.atMs, ...pingsAtMs) - lastBusyAtMs).toBeGreaterThan(BUSY_MS - TIMER_SLACK_MS)
+      expect(socket.server).not.toBe(oldServer)
+    })
+    if (!hasWaited) return undefined
+
     await player.waitFor('a reconnect', () => player.history.slice(-2).join() === 'reconnecting,live')
-    expect(Math.min(socket.atMs, ...pingsAtMs) - lastBusyAtMs).toBeGreaterThan(BUSY_MS - TIMER_SLACK_MS)
-    expect(socket.server).not.toBe(oldServer)
     return `${((socket.atMs - lastBusyAtMs) / 1_000).toFixed(1)} s`
   }),
 )
 
 scenario(
   '[CLIENT-1941] Slow network: views of 64 KiB arrive at 400 kbit/s without a new socket',
-  despitePauses(async ({ cleanup, join }) => {
+  despitePauses(async ({ cleanup, join }, unlessPaused) => {
     const network = await cluster.openNetwork(cleanup)
     const player = await join(network.url)
     const ticket = { queue: 'solo', pool: randomUUID() }
@@ -148,7 +187,7 @@ scenario(
     ])
 
     expect(view).toBe(stringOfBytes(MAX_VIEW_BYTES))
-    expect([network.sockets(sinceMs), player.history]).toEqual([[], ['live']])
+    unlessPaused(() => expect([network.sockets(sinceMs), player.history]).toEqual([[], ['live']]))
     return `${((performance.now() - sinceMs) / 1_000).toFixed(1)} s`
   }),
 )
@@ -163,21 +202,21 @@ scenario('[CLIENT-1941] Slow network: a socket that fails during a download is r
 
 scenario(
   '[CLIENT-1722] Failed move: is retried on the socket of the only server, and applied once',
-  despitePauses(async (context) => {
+  despitePauses(async (context, unlessPaused) => {
     const { network, player, expectOneMove } = await startMatch(context, onlyServer)
     failNextMove(network)
 
     await player.call('move', { move: 'mine' })
 
     const copy = { transport: 'socket', updateId: network.moves[0]?.updateId }
-    expect(network.moves).toMatchObject([copy, copy])
+    unlessPaused(() => expect(network.moves).toMatchObject([copy, copy]))
     await expectOneMove()
   }),
 )
 
 scenario(
   '[CLIENT-1720] Replaced socket: carries one copy of a move that keeps waiting',
-  despitePauses(async (context) => {
+  despitePauses(async (context, unlessPaused) => {
     const { network, player, expectOneMove } = await startMatch(context, onlyServer)
     const held = holdMoveResponses(network)
     network.silence()
@@ -187,7 +226,7 @@ scenario(
     // Both the retry and the resend are due within this time.
     await sleep(1_000)
 
-    expect(network.moves).toMatchObject([{ transport: 'socket' }])
+    unlessPaused(() => expect(network.moves).toMatchObject([{ transport: 'socket' }]))
     network.sendMessage(response)
     await move
     await expectOneMove()
