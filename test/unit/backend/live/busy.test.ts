@@ -64,21 +64,18 @@ describe('a saturated server', () => {
   const BUSY_LASTS_MS = 4_000
   const PING = { type: 'ping' }
 
-  async function createSaturatedServer(sockets: number) {
+  async function createSaturatedServer() {
     const load = { isLoopSaturated: false, isStoreSaturated: false }
     const outageMonitor = { isStoreResponding: true, hasLostStore: false }
     const server = await createFeeds({ load, outageMonitor })
 
-    // An operator can open any number of sockets for one session.
-    const connect = () => server.connect({ caller: { kind: 'operator', name: 'olga', readOnly: false } })
-    const [client, other] = [await connect(), await connect()]
-    for (let count = 2; count < sockets; count++) await connect()
+    const [client, other] = [await server.connect(), await server.connect()]
     await server.advance(100)
     return { ...server, load, outageMonitor, client, other }
   }
 
   it('[LOAD-23] stops all pings with the first one that it gets, and keeps them stopped', async () => {
-    const { load, client, other, advance } = await createSaturatedServer(50)
+    const { load, client, other, advance } = await createSaturatedServer()
     load.isLoopSaturated = true
     other.say(PING)
     expect([other.take('pong').length, client.take('busy').length]).toEqual([1, 1])
@@ -93,22 +90,15 @@ describe('a saturated server', () => {
     expect(client.take('busy')).toEqual([])
   })
 
-  it('[LOAD-23] lets a few sockets keep pinging', async () => {
-    const { load, client, advance } = await createSaturatedServer(2)
-    load.isLoopSaturated = true
-    await advance(BUSY_LASTS_MS)
-    expect(client.take('busy')).toEqual([])
-  })
-
   it('[LOAD-23] does not hold its players once it has lost the store', async () => {
-    const { load, outageMonitor, client, advance } = await createSaturatedServer(50)
+    const { load, outageMonitor, client, advance } = await createSaturatedServer()
     load.isLoopSaturated = outageMonitor.hasLostStore = true
     await advance(BUSY_LASTS_MS)
     expect(client.take('busy')).toEqual([])
   })
 
   it('[LOAD-23] is also busy while the store is overloaded, unless the store hangs', async () => {
-    const { load, outageMonitor, client, advance } = await createSaturatedServer(2)
+    const { load, outageMonitor, client, advance } = await createSaturatedServer()
     load.isStoreSaturated = true
     await advance(1_000)
     expect(client.take('busy')).toHaveLength(1)
