@@ -11,6 +11,7 @@ export class FakeSocket extends EventTarget {
   /** True once the client has closed the socket. */
   isClosed = false
   onSend: (text: string) => void = () => {}
+  onClose = () => {}
 
   constructor(url: string) {
     super()
@@ -31,6 +32,7 @@ export class FakeSocket extends EventTarget {
 
   close(): void {
     this.isClosed = true
+    this.onClose()
   }
 
   /** Resolves after the client has sent its first messages. */
