@@ -1,4 +1,5 @@
 // Guests flood a region that is far from Cassandra. `npm run bench -- contention distant` times the honest moves.
+import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, beforeEach, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
@@ -9,11 +10,13 @@ import { FLOODS, reopenMatches, repeat, runFlood, watchPlayers } from '#support/
 import { eventually } from '#support/eventually.ts'
 
 const FLOOD_MS = 20_000
-const MAX_MOVE_ATTEMPTS = 5
+const MOVE_INTERVAL_MS = 1_000
 
 let keyspace: TestKeyspace
 let region: DistantRegion
 let honest: Player
+/** The last version that the honest player has seen. */
+let stateVersion = 0
 
 beforeAll(async () => {
   keyspace = await emptyKeyspace()
@@ -30,15 +33,16 @@ afterAll(async () => {
   await keyspace.drop()
 })
 
-/**
- * A server rejects a move as `overloaded` once it has waited for too long, which a busy machine can cause without any
- * flood. A client then sends the move again. Any other response is final.
- */
-async function moveAsClient(): Promise<number | string> {
-  for (let attempt = 1; ; attempt++) {
-    const outcome = await region.move(honest)
-    if (outcome !== 'overloaded' || attempt === MAX_MOVE_ATTEMPTS) return outcome
-    await sleep(1_000)
+/** Like a client, the player has one move in flight. Load must only delay such a move, so it gets a single attempt. */
+async function playUntil(stop: AbortSignal): Promise<void> {
+  while (!stop.aborted) {
+    const move = { move: 'grow', state_version: stateVersion, update_id: randomUUID() }
+    const [{ status, text, body }] = await Promise.all([
+      callApi(region.server, `POST /game/matches/${honest.matchId}/moves`, move, honest.token),
+      sleep(MOVE_INTERVAL_MS),
+    ])
+    if (status !== 200) throw new Error(`The honest player's move was rejected: ${text}`)
+    stateVersion = body.state_version
   }
 }
 
@@ -60,8 +64,7 @@ for (const flood of FLOODS)
       ).toBeNull()
 
     // The flood lasts until the honest player has been served.
-    const moves = await repeat(1_000, AbortSignal.timeout(FLOOD_MS), moveAsClient)
-    expect(new Set(moves)).toEqual(new Set([200]))
+    await playUntil(AbortSignal.timeout(FLOOD_MS))
     expectNoAlarm()
 
     const seen = new Set<string>()
