@@ -19,10 +19,7 @@ type MetricKind = typeof Counter<string> | typeof Gauge<string>
 type Values<Label extends string> = () => Iterable<readonly [labels: Record<Label, string>, amount: number]>
 type ValuesByLabel = Iterable<readonly [value: string, amount: number]>
 
-/**
- * Creates the Prometheus registry for a process. Metric names start with `prefix`, and every sample has
- * `defaultLabels`.
- */
+/** Creates a process's Prometheus registry. Metric names start with `prefix`, and every sample has `defaultLabels`. */
 export function createRegistry(prefix: string, defaultLabels: Readonly<Record<string, string>>) {
   const registry = new Registry()
   registry.setDefaultLabels(defaultLabels)

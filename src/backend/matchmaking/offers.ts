@@ -96,8 +96,7 @@ export function selectMatcher(
 }
 
 /**
- * Sends offers in batches to each queue's matcher. Delivery is best effort, because each poll of a ticket resends its
- * offer.
+ * Sends offers in batches to each queue's matcher. Delivery is best effort, because each ticket poll resends its offer.
  */
 export class OfferSender {
   readonly #send: (queue: string, json: string) => void

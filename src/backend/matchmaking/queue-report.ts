@@ -77,10 +77,7 @@ export function newestMatches(matches: readonly RecentMatch[]): RecentMatch[] {
     .slice(0, MAX_RECENT_MATCHES)
 }
 
-/**
- * Merges this server's report with its peers' reports, which are keyed by member name. A malformed report counts as
- * missing.
- */
+/** Merges this server's report with its peers' reports, keyed by member name. A malformed report counts as missing. */
 export function mergeReports(
   own: QueueReport,
   responses: ReadonlyMap<string, unknown>,

@@ -7,8 +7,7 @@ const COUNT_DEADLINE_MS = 30_000
 /** How long a heartbeat waits for a fresh count. */
 const LATEST_TIMEOUT_MS = 1_000
 /**
- * The delay before an extra refresh. The delay lets a burst of writes finish and limits how often a full region is
- * recounted.
+ * The delay before an extra refresh. It lets a burst of writes finish and limits how often a full region is recounted.
  */
 const EXTRA_REFRESH_DELAY_MS = 1_000
 

@@ -55,10 +55,7 @@ export function hasEndedBefore(session: Session, atMs: number): boolean {
 /** Never change this namespace, or existing idempotency keys would map to different sessions. */
 const KEYED_SESSIONS_NAMESPACE = '6f1d1c1e-52c2-4f0b-9f0d-3c1a5a3b7e55'
 
-/**
- * Derives a session ID from an idempotency key. Every server derives the same ID, so a retry can go to any
- * server.
- */
+/** Derives a session ID from an idempotency key. Every server derives the same ID, so a retry can go to any server. */
 export function sessionIdForKey(userId: string, idempotencyKey: string): string {
   return v5(JSON.stringify([userId, idempotencyKey]), KEYED_SESSIONS_NAMESPACE)
 }

@@ -59,10 +59,7 @@ export function checkUser(caller: Caller, userId: string): void {
     throw forbidden('the token belongs to another user_id')
 }
 
-/**
- * Returns the ID of the only user whose sessions the caller can access, or undefined if the caller can access all
- * sessions.
- */
+/** Returns the ID of the only user whose sessions the caller can access, or undefined if it can access all sessions. */
 export function sessionOwner(caller: Caller): string | undefined {
   return caller.kind === 'player' ? caller.userId : undefined
 }

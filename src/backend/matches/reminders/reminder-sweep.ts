@@ -183,8 +183,7 @@ export class ReminderSweep {
         reportDiscard('record', { record: recordName('match_reminders', partition, key) })
 
     // A partition holds one hour of reminders. After a full page, it may have more, so the cursor stops at the page's
-    // last reminder. Otherwise, the cursor moves to `end` or to the next hour, whichever comes first, but never
-    // backward.
+    // last reminder. Otherwise, the cursor moves to `end` or the next hour, whichever comes first, but never backward.
     const nextBucket = reminderKey((Math.floor(parseReminder(cursor).dueAtMs / BUCKET_MS) + 1) * BUCKET_MS)
     const limit = end < nextBucket ? end : nextBucket
     const lastOfFullPage = keys.length === pageSize ? due.at(-1) : undefined

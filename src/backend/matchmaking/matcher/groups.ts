@@ -128,8 +128,7 @@ export function acceptsRegion(group: Group, limit: LatencyLimit): (region: numbe
 export function rankRegions(groups: readonly Group[], regions: readonly string[]): string[] {
   const worstMs = (region: number) =>
     Math.max(0, ...groups.map(({ latenciesMs }) => latenciesMs[region] ?? 0))
-  // Break ties by total latency. Otherwise, all regions would tie if one player had the same high latency to every
-  // region.
+  // Break ties by total latency. Otherwise, all regions would tie if one player had the same high latency to each.
   const totalMs = (region: number) =>
     groups.reduce((sum, { latenciesMs }) => sum + (latenciesMs[region] ?? 0), 0)
   return regions

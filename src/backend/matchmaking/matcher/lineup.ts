@@ -67,8 +67,7 @@ export class Lineup {
   }
 
   /**
-   * Assigns the groups in descending order of size, each to the smallest team. Returns undefined if a party does not
-   * fit.
+   * Assigns the groups from largest to smallest, each to the smallest team. Returns undefined if a party does not fit.
    */
   #spreadEvenly(): Team[] | undefined {
     const length = Math.min(this.#queue.teams, this.groups.length)

@@ -28,10 +28,7 @@ interface RegistryHooks {
   readonly reportSkipped?: ReportSkipped
 }
 
-/**
- * Returns the time since boot. All processes on a machine share this clock, and it ignores wall-clock
- * changes.
- */
+/** Returns the time since boot. All processes on a machine share this clock, and it ignores wall-clock changes. */
 function uptimeMs(): number {
   return Number(process.hrtime.bigint() / 1_000_000n)
 }

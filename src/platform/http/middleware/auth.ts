@@ -7,10 +7,7 @@ import { isUpgrade } from '../sockets.ts'
 export interface Authenticator {
   /** Returns whether a route for these `roles` requires a credential. If it does not, the route is public. */
   requiresCredential(roles: readonly Role[]): boolean
-  /**
-   * Returns the sender of the request. Throws `unauthorized` or `forbidden` if the sender is denied access to all
-   * routes.
-   */
+  /** Returns the sender of the request. Throws `unauthorized` or `forbidden` if the sender may not use any route. */
   identify(req: Pick<Request, 'method' | 'headers' | 'socket'>): Caller | Promise<Caller>
 }
 

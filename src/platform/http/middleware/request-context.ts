@@ -45,8 +45,7 @@ export interface RequestHead {
 }
 
 /**
- * Initializes `res.locals`. If the client disconnects, the request's deadline is canceled, which stops any pending
- * work.
+ * Initializes `res.locals`. If the client disconnects, the request's deadline is canceled, which stops pending work.
  */
 export function requestContext(deps: RequestContextDeps): RequestHandler {
   return (req, res, next) => {

@@ -59,8 +59,7 @@ async function readNode(
       return { ...node, settings: Object.fromEntries(rows.map((row) => [row['name'], row['value']])) }
     } catch (error) {
       if (error instanceof errors.ResponseError) return { ...node, rejection: describeError(error) }
-      // The driver connects to remote data centers in the background, so the connection may not be open yet. Wait and
-      // retry.
+      // The driver connects to remote data centers in the background, so wait and retry if the connection is not open.
       await runtime.sleep(RETRY_MS, deadline.signal)
     }
   }

@@ -32,8 +32,7 @@ export class CassandraClusterValues implements ClusterValues {
     expected: string | undefined,
     value: string | undefined,
   ): Promise<string | undefined> {
-    // Cassandra treats a missing row as a null value, so this one statement can create, update or clear a
-    // value.
+    // Cassandra treats a missing row as a null value, so this one statement can create, update or clear a value.
     const query = `UPDATE ${this.#table} SET value = ? WHERE name = ? IF value = ?`
     const result = await this.#client.execute(query, [value ?? null, name, expected ?? null], {
       prepare: true,

@@ -198,8 +198,7 @@ function newClient(
 }
 
 /**
- * Stops logging driver events. The driver still emits events after `shutdown` resolves, and the logger may be closed by
- * then.
+ * Stops logging driver events. The driver still emits them after `shutdown` resolves, when the logger may be closed.
  */
 function removeLogListeners(client: cassandra.Client): void {
   for (const event of LOGGED_EVENTS) client.removeAllListeners(event)

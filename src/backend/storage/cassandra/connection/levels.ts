@@ -40,8 +40,7 @@ export interface ConsistencyLevels {
   readonly global: cassandra.types.consistencies
   readonly serial: cassandra.types.consistencies
   /**
-   * Returns the commit level for the next conditional write. It can change while the server runs; see
-   * `LocalCommitGuard`.
+   * Returns the commit level for the next conditional write. It can change while a server runs; see `LocalCommitGuard`.
    */
   commit(): cassandra.types.consistencies
   /** The level for reads whose result is verified by a later statement. */
@@ -58,8 +57,7 @@ export function usesLocalQuorum({ consistency }: LevelOptions): boolean {
 
 /**
  * Returns true if conditional writes are configured to run Paxos across all sites but commit only locally. That
- * combination is safe only with certain node settings. With LOCAL_SERIAL, Paxos and the commit use the same local
- * quorum.
+ * combination is safe only with certain node settings. With LOCAL_SERIAL, Paxos and the commit use one local quorum.
  */
 export function prefersLocalCommit(options: LevelOptions): boolean {
   return usesLocalQuorum(options) && options.serialConsistency === 'SERIAL'

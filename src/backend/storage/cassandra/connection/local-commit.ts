@@ -31,8 +31,7 @@ export interface LocalCommitDeps {
  * Decides whether conditional writes may commit at LOCAL_QUORUM. Local commits are allowed only if every node is up and
  * had safe settings in the latest check. A new or unreachable node counts as unsafe, because its settings are unknown.
  *
- * The fallback is QUORUM. It adds one round trip but does not reduce availability, because Paxos needs the same quorum
- * anyway.
+ * The fallback is QUORUM. It adds one round trip but costs no availability, because Paxos needs the same quorum anyway.
  */
 export class LocalCommitGuard {
   readonly #deps: LocalCommitDeps

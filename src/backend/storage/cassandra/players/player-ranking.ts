@@ -120,8 +120,7 @@ export class PlayerRanking {
 
   /**
    * Returns the top `limit` entries across all shards. Hashing spreads the top players evenly, so a few entries per
-   * shard are nearly always enough. If a shard may have more top entries, that shard is read again with the full
-   * `limit`.
+   * shard are nearly always enough. If a shard may have more top entries, it is read again with the full `limit`.
    */
   async #bestEntries(limit: number, cutoff: Position | undefined, call: Call): Promise<Entry[]> {
     const perShard = Math.ceil((OVERFETCH_FACTOR * limit) / SHARDS)

@@ -305,10 +305,7 @@ export class Schema {
     return new Set(rows.map((row): number => row['step']))
   }
 
-  /**
-   * Returns query options that route a statement to the coordinator for schema changes. All servers choose the same
-   * node.
-   */
+  /** Returns options that route a statement to the coordinator for schema changes. All servers choose the same node. */
   #schemaNode(): cassandra.QueryOptions {
     const [host] = this.#client.hosts
       .values()
@@ -359,10 +356,7 @@ export class Schema {
 
 const REPLICATION_OPTION = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/
 
-/**
- * Builds a CQL map literal. The keys and values cannot be bound as parameters, so they are validated to prevent CQL
- * injection.
- */
+/** Builds a CQL map literal. Its keys and values cannot be bound, so they are validated to prevent CQL injection. */
 function replicationCql(replication: Readonly<Record<string, string | number>>): string {
   const entries = Object.entries(replication).map(([name, value]) => {
     for (const part of [name, String(value)]) {

@@ -135,10 +135,7 @@ export class ActiveList {
     return sessions
   }
 
-  /**
-   * Adds the hour to the index. Call this before writing a session's row, because readers scan only indexed
-   * hours.
-   */
+  /** Adds the hour to the index. Call this before writing a session's row, because readers scan only indexed hours. */
   async #indexHour(region: string, hour: number): Promise<void> {
     const key = `${hour} ${region}`
     const nowMs = this.#runtime.wallNowMs()

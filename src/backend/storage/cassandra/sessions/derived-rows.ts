@@ -71,8 +71,7 @@ export class DerivedRows {
    * Writes the derived rows if the `sessions` row is missing or stale. Returns false if the row was missing.
    *
    * The check reads at QUORUM, because a failed write may have reached only one replica. If writes use LOCAL_QUORUM, a
-   * plain read is enough. Even if the `sessions` row is lost later, a lookup can find the session through its owner
-   * row.
+   * plain read is enough. Even if the `sessions` row is lost later, a lookup can find the session by its owner row.
    */
   async ensure(session: Session, call: Call): Promise<boolean> {
     const level = this.#tables.usesLocalQuorum ? 'plain' : 'quorum'

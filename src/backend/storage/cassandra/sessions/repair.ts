@@ -231,10 +231,7 @@ export class RepairSweep {
     }
   }
 
-  /**
-   * Checks one page and returns the next cursor. If the read fails, returns `after`, so that the page is
-   * retried.
-   */
+  /** Checks one page and returns the next cursor. If the read fails, returns `after`, so that the page is retried. */
   async #readPage(after: ScanCursor | undefined) {
     const { pageSize, concurrency } = this.#deps.pace
     try {

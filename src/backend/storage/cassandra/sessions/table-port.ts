@@ -298,8 +298,5 @@ export function isDeletionWrite(row: PlainWrite): row is DeletionWrite {
   return 'markerKey' in row || 'deletedId' in row || 'deletedRange' in row
 }
 
-/**
- * Ten days, which is Cassandra's default `gc_grace_seconds`. A deletion marker lasts as long as the session's
- * tombstones.
- */
+/** Ten days, Cassandra's default `gc_grace_seconds`. A deletion marker lasts as long as the session's tombstones. */
 export const MARKER_TTL_SECONDS = 864_000
