@@ -37,7 +37,7 @@ export const QUEUES = testQueues(
 export function matchServer(
   cluster: 'protected' | 'open' = 'protected',
   ports: Partial<MatchmakingPorts> = {},
-  deps: Partial<Pick<ComposeDeps, 'runtime' | 'idleMs' | 'blockedMs' | 'client' | 'config'>> = {},
+  deps: Partial<Pick<ComposeDeps, 'runtime' | 'idleMs' | 'longTurnMs' | 'client' | 'config'>> = {},
 ) {
   const allocations: AllocationRequest[] = []
   const allocate = async (_url: string, request: AllocationRequest) =>
