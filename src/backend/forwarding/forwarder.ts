@@ -1,6 +1,7 @@
 import { tryParseJson } from '../../base/exact-json.ts'
 import { DeadlineExceededError, errorMessage } from '../../base/errors.ts'
 import type { RequestContext } from '../../base/request-context.ts'
+import { LIMIT_OWNERS, type LimitName } from '../admission/admission.ts'
 import type { ClusterCredentials } from '../auth/cluster-credentials.ts'
 import {
   DEADLINE_HEADER,
@@ -127,7 +128,8 @@ function checkResponse(response: IncomingResponse, request: PlacedStartRequest):
   const notRun = { countsAsFailure: false, mayHaveSucceeded: false }
   if (status === 429)
     return failure(code === 'region_full' ? 'region_full' : 'full', 'responded with 429', notRun)
-  if (code === 'overloaded') return failure('full', 'is overloaded', notRun)
+  if (code === 'overloaded')
+    return { ...failure('full', 'is overloaded', notRun), limit: readLimit(response) }
   if (code === 'hook_failed') return failure('rejected', 'its beforeStart hook failed', notRun)
   // After a 5xx, the session may have been stored. A lower status means that no session was started.
   return failure('rejected', `responded with ${status}: ${body.slice(0, MAX_LOGGED_LENGTH)}`, {
@@ -137,6 +139,12 @@ function checkResponse(response: IncomingResponse, request: PlacedStartRequest):
 
 function readProblemCode({ body }: IncomingResponse): string | undefined {
   return relayedProblem.safeParse(tryParseJson(body)).data?.code
+}
+
+/** Ignores an unknown name, because each name becomes a label of a metric. */
+function readLimit({ body }: IncomingResponse): LimitName | undefined {
+  const { limit } = Object(tryParseJson(body)) as { limit?: unknown }
+  return (Object.keys(LIMIT_OWNERS) as LimitName[]).find((name) => name === limit)
 }
 
 function checkSession(
@@ -176,7 +184,7 @@ function failure(
   reason: ForwardFailure,
   detail: string,
   { countsAsFailure = true, mayHaveSucceeded = true } = {},
-): ForwardResult {
+): Extract<ForwardResult, { kind: 'failed' }> {
   return { kind: 'failed', reason, detail, countsAsFailure, mayHaveSucceeded }
 }
 

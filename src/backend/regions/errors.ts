@@ -4,11 +4,12 @@ import type { LimitName } from '../admission/admission.ts'
 /** No region can accept the session, and the main server does not run sessions itself. */
 export class NoRegionError extends OperatingError {
   readonly code = 'no_region'
-}
+  override readonly limit: LimitName | undefined
 
-/** Every region that is available is at capacity. */
-export class AllRegionsFullError extends NoRegionError {
-  override readonly limit: LimitName = 'region_capacity'
+  constructor(message: string, options: { limit?: LimitName | undefined; cause?: unknown } = {}) {
+    super(message, options)
+    this.limit = options.limit
+  }
 }
 
 /** An operator has drained the region, so it accepts no new sessions. Nothing was written. */

@@ -1,4 +1,5 @@
 import type { RequestContext } from '../../base/request-context.ts'
+import type { LimitName } from '../admission/admission.ts'
 import type { StartRequest } from '../sessions/decide.ts'
 import type { Location } from './location.ts'
 import type { RegionInstance } from './region.ts'
@@ -49,6 +50,8 @@ export type ForwardResult =
       readonly detail: string
       readonly countsAsFailure: boolean
       readonly mayHaveSucceeded: boolean
+      /** The limit with which an overloaded server rejected the start. */
+      readonly limit?: LimitName | undefined
     }
 
 /** `full` means that the server is overloaded. `region_full` means that its region is at capacity. */

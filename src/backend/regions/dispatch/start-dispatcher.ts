@@ -5,8 +5,9 @@ import { RegionFullError } from '../../sessions/errors.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../storage/errors.ts'
 import type { SessionService } from '../../sessions/session-service.ts'
 import type { StartResult } from '../../sessions/decide.ts'
+import type { LimitName } from '../../admission/admission.ts'
 import type { Breakers } from './breakers.ts'
-import { AllRegionsFullError, NoRegionError } from '../errors.ts'
+import { NoRegionError } from '../errors.ts'
 import type { RankedServer } from '../placement/place.ts'
 import type { Placer } from '../placement/placer.ts'
 import type {
@@ -92,6 +93,7 @@ export class StartDispatcher {
     const fullRegions: string[] = []
     let attempts = 0
     let mayHaveSucceeded = false
+    let limit: LimitName | undefined
     for (const target of ranked) {
       if (attempts === MAX_FORWARD_ATTEMPTS || context.deadline.expired) break
       const { region, isAuthenticated } = target.instance
@@ -106,6 +108,7 @@ export class StartDispatcher {
       if (result.reason === 'region_full' && isAuthenticated) fullRegions.push(region)
       else attempts += 1
       mayHaveSucceeded ||= result.mayHaveSucceeded
+      limit ??= result.limit
     }
     try {
       context.deadline.throwIfExpired('placing the session')
@@ -118,9 +121,13 @@ export class StartDispatcher {
       }
       throw new NoRegionError(
         `no region can accept the session (servers available: ${ranked.length}, tried: ${attempts}); see GET /api/regions`,
+        { limit },
       )
     } catch (cause) {
-      const error = cause instanceof RegionFullError ? new AllRegionsFullError(AT_CAPACITY, { cause }) : cause
+      const error =
+        cause instanceof RegionFullError
+          ? new NoRegionError(AT_CAPACITY, { limit: cause.limit, cause })
+          : cause
       throw mayHaveSucceeded && impliesNoWrite(error) ? outcomeUnknown(error) : error
     }
   }

@@ -164,6 +164,14 @@ describe('forwarding a start request', () => {
     expect(result).toMatchObject({ reason: 'full', countsAsFailure: false, mayHaveSucceeded: false })
   })
 
+  it.each([
+    ['newcomers', 'newcomers'],
+    ['a name from a newer release', undefined],
+  ])('[LOAD-2390] reads the limit "%s" of an overloaded region as %s', async (limit, expected) => {
+    const { result } = await forward(json(503, { ...problem, status: 503, code: 'overloaded', limit }))
+    expect(result).toHaveProperty('limit', expected)
+  })
+
   it('[FWD-8] distinguishes an unreachable region from a timeout', async () => {
     expect((await forward(new RegionUnreachableError('connection refused'))).result).toMatchObject({
       reason: 'unreachable',

@@ -174,6 +174,16 @@ describe('the start dispatcher', () => {
     await expect(start()).rejects.toThrow(NoRegionError)
   })
 
+  it.each<[string, object, ForwardResult]>([
+    ['full', { limit: 'region_capacity' }, { ...busy, reason: 'region_full' }],
+    ['overloaded', { limit: 'newcomers' }, { ...busy, limit: 'newcomers' }],
+    ['unreachable', { limit: undefined }, unreachable],
+  ])('[LOAD-2390] returns no_region for a region that is %s, with %j', async (_state, expected, result) => {
+    const regions = { eu: async () => result, us: async () => unreachable }
+    const { start } = createDispatcher(regions, { acceptsSessions: false })
+    await expect(start()).rejects.toMatchObject({ code: 'no_region', ...expected })
+  })
+
   it('[FWD-4] gives an attempt at most half of the remaining time', async () => {
     const hang: Responder = async (_request, { deadline }) => {
       await new Promise<void>((resolve) => {
