@@ -8,6 +8,7 @@ import * as rates from '../../src/backend/admission/rate-limiter.ts'
 import { MAX_QUEUED_CALLS_PER_USER } from '../../src/backend/admission/user-queue.ts'
 import { MAX_CONSOLES } from '../../src/backend/console/console-feeds.ts'
 import { MAX_MESSAGES_PER_SECOND } from '../../src/backend/live/feed.ts'
+import { MAX_WAITING_LENGTH } from '../../src/backend/live/live-feeds.ts'
 import { MAX_SOCKETS_PER_PLAYER } from '../../src/backend/live/player-sockets.ts'
 import { CONTROL_FRAME_COST, FRAMES } from '../../src/backend/live/web-sockets.ts'
 import { MAX_UNPLAYED_SEATS } from '../../src/backend/matches/async/async-match.ts'
@@ -17,7 +18,7 @@ import { MAX_ATTEMPTS } from '../../src/backend/matches/match-rows.ts'
 import { SAVES_PER_SECOND, UPDATES_PER_SECOND } from '../../src/backend/matches/match-state.ts'
 import { CALLER_SHARE, QUEUE_SHARE } from '../../src/backend/matches/rules/time-budget.ts'
 import { MAX_SPECTATED_MATCHES } from '../../src/backend/matches/spectators/spectator-cache.ts'
-import { MAX_QUEUED_PER_PLAYER } from '../../src/backend/matches/writes/limits.ts'
+import { MAX_QUEUED_BY_OTHERS, MAX_QUEUED_PER_PLAYER } from '../../src/backend/matches/writes/limits.ts'
 import { MAX_WITHOUT_FEED } from '../../src/backend/matchmaking/followed-tickets.ts'
 import { MATCH_BURST, MATCH_INTERVAL_MS } from '../../src/backend/matchmaking/player-history.ts'
 import { MAX_KNOWN_SERVERS } from '../../src/backend/regions/discovery/known-servers.ts'
@@ -52,7 +53,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   player_moves: {
     response: '429',
     protects: "The opponents' moves, from a flood of moves",
-    size: `${MOVES_PER_SECOND} per second, including illegal ones and retries`,
+    size: `${MOVES_PER_SECOND} per second, including illegal ones and retries. The legal moves that your backend sends for a player have the same limit.`,
     advice: 'Combine rapid inputs into one move.',
   },
   player_sockets: {
@@ -64,7 +65,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   socket_messages: {
     response: '4429',
     protects: "The server's CPU time, from a flood on one socket",
-    size: `Frames: ${rate(FRAMES)}, and a WebSocket ping counts as ${CONTROL_FRAME_COST}. Messages of a game server or an operator: ${MAX_MESSAGES_PER_SECOND} per second.`,
+    size: `Frames: ${rate(FRAMES)}, and a WebSocket ping counts as ${CONTROL_FRAME_COST}. Messages of a game server or an operator: ${MAX_MESSAGES_PER_SECOND} per second. Messages that follow the token before the socket is admitted: ${bytes(MAX_WAITING_LENGTH)}.`,
     advice: 'Send fewer messages. A game server can use several sockets, or HTTP.',
   },
   guest_sessions: {
@@ -82,7 +83,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   pending_changes: {
     response: '429',
     protects: "A match's or ticket's queue, from one player's overlapping requests",
-    size: `${MAX_QUEUED_PER_PLAYER} at a time`,
+    size: `${MAX_QUEUED_PER_PLAYER} at a time, or fewer if the player's moves are slow or log a lot. Game servers and operators share ${count(MAX_QUEUED_BY_OTHERS)}.`,
     advice: 'Wait for each response before the next request, as the clients do.',
   },
   lobby_updates: {
@@ -169,7 +170,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   write_conflicts: {
     response: '503',
     protects: 'The store, from servers that keep writing one match or ticket at the same time',
-    size: `${MAX_ATTEMPTS} attempts for each request, except for moves`,
+    size: `${MAX_ATTEMPTS} attempts for each request for a ticket or a lobby's start. Moves and state updates retry until their deadlines.`,
     advice: 'Nothing, unless it lasts. Then look for a loop that changes one match or ticket.',
   },
 
@@ -213,7 +214,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   rules_time: {
     response: '429',
     protects: 'Other matches, from slow rules',
-    size: `${percent(CALLER_SHARE)} of the server's time for each player, and ${percent(QUEUE_SHARE)} for a queue's [slow calls](#rules)`,
+    size: `${percent(CALLER_SHARE)} of the server's time for each player, and ${percent(QUEUE_SHARE)} for a queue's [slow calls](#rules). It also applies if a call gets too little CPU time on a busy machine.`,
     advice: '[Make the rules faster](../build/rules.md#stay-within-the-time-limits).',
   },
   server_sockets: {
@@ -259,7 +260,7 @@ const OWNERS = [
     owner: 'player',
     title: 'Rate limits per player',
     introduction:
-      'Game servers and operators are exempt from the limits on requests, bytes and moves. Without `PLAYER_KEY`, bytes are not limited, requests count only on WebSockets, and illegal moves count only as messages.',
+      'Game servers and operators are exempt from the limits on requests and bytes. Without `PLAYER_KEY`, bytes are not limited, requests count only on WebSockets, and illegal moves count only as messages.',
   },
   {
     owner: 'address',
@@ -286,7 +287,7 @@ export function limitNames(): string {
     'If a limit causes a 429 or 503, the error has its name in `limit`. If it closes a WebSocket with 4429, the reason starts with the name. The metric `gamemesh_limit_rejections_total` counts each name, and the server logs each one at most once a minute.',
     '```json\n{"status": 429, "code": "rate_limited", "limit": "player_moves", "detail": "A player can send at most 5 moves per second, including illegal ones."}\n```',
     'The clients wait and retry, so a few rejections do no harm. Unless a row says otherwise, the code is [`rate_limited`](errors.md#rate_limited) for 429, and [`overloaded`](errors.md#overloaded) for 503. Newer servers may add names. An error without a name has another cause, such as an outage or a timeout.',
-    "A request pays first, and then waits: for the event loop, for its window, and for the store. The first limit that it exceeds rejects it, and a player's own limit comes before that of their address. Each server counts separately, except for the limits that are stored in a match or a ticket.",
+    "A request pays first, and then waits: for the event loop, for its window, and for the store. The first limit that it exceeds rejects it, and a player's own limit comes before that of their address. Each server counts separately, except for the limits that are stored in a match or a ticket. If the regions reject a forwarded start, the main server's `no_region` has the name of a region's limit, and both servers count it.",
     ...OWNERS.map(({ owner, title, introduction }) =>
       blocks(
         `### ${title}`,

@@ -18,6 +18,7 @@ import {
   PLAYERS_BYTES_PER_SECOND,
   SLOW_CLIENT_TIMEOUT_MS,
 } from '../../src/backend/live/feed.ts'
+import { REJECTION_COST } from '../../src/backend/live/live-feeds.ts'
 import { MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '../../src/backend/live/protocol.ts'
 import { MAX_BUFFERED_CHUNKS, MAX_FRAGMENTS } from '../../src/backend/live/web-sockets.ts'
 import * as asyncMatch from '../../src/backend/matches/async/async-match.ts'
@@ -416,7 +417,7 @@ const COSTS = [
   ['A ticket in an asynchronous queue', `${ASYNC_COST - 1} more`],
   ['`watch`', '1 more per 5 players, or 20 more for `top`'],
   ['`watch_matches`', '1 more per 5 IDs'],
-  ['An invalid or unsupported message', '1 more'],
+  ['An invalid or unsupported message', `${REJECTION_COST} more`],
   [
     "A spectator's poll, which counts against a separate copy of the limits",
     `1, and ${READ_COST} more if it makes the server read the match`,

@@ -15,7 +15,7 @@ const MAX_BACKOFF_MS = 0.75 * TIMER_GRACE_MS
 /** The clients send one change at a time, so they never reach this limit. */
 export const MAX_QUEUED_PER_PLAYER = 5
 /** Operators, game servers and background work share this limit. */
-const MAX_QUEUED_BY_OTHERS = 1_000
+export const MAX_QUEUED_BY_OTHERS = 1_000
 
 export interface Queued {
   /** The player on whose behalf the operation runs. */
