@@ -12,10 +12,10 @@ function createReporter() {
 
 it('[LOAD-2391] counts every rejection, and logs each limit once a minute', () => {
   const { report, clock, counted, logged } = createReporter()
-  for (; clock.nowMs <= 60_000; clock.nowMs += 10_000) report('store_queue', { at: clock.nowMs })
+  for (; clock.nowMs <= 60_000; clock.nowMs += 1_000) report('store_queue', { at: clock.nowMs })
   report('newcomers', {})
 
-  expect(counted).toHaveLength(8)
+  expect(counted).toHaveLength(62)
   expect(logged()).toMatchObject([
     { limit: 'store_queue', at: 0 },
     { limit: 'store_queue', at: 60_000 },

@@ -46,3 +46,15 @@ it('[ACC-667] does not count failures, cancellations or retries', async () => {
   const { body } = await send(guestToken('bob'), 'PUT /game/players/bob/ticket', LOBBY)
   expect(body.code).toBe('rate_limited')
 })
+
+it('[ACC-667] counts a ticket once, although a conflict makes the server try again', async () => {
+  const { send, store } = serverWithOneTicketLeft()
+  jest.spyOn(store, 'compareAndSet').mockResolvedValueOnce(false)
+  await send(ANN, `PUT ${TICKET}`, LOBBY).expect(201)
+})
+
+it('[ACC-667] refunds nothing for a request that the limit itself has rejected', async () => {
+  const { send } = serverWithOneTicketLeft()
+  await send(guestToken('bob'), 'PUT /game/players/bob/ticket', LOBBY).expect(201)
+  for (let retry = 0; retry < 2; retry++) await send(ANN, `PUT ${TICKET}`, LOBBY).expect(429)
+})

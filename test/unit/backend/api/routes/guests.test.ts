@@ -5,7 +5,14 @@ import { joinToken, serverToken } from '#src/backend/matches/hosting/tokens.ts'
 import { RequestRejectedError } from '#src/platform/http/problems.ts'
 import { eventually } from '#support/eventually.ts'
 import { serveInMemory } from '#support/simulation/world/sim-http.ts'
-import { bearer, type Fixture, fixture, JSON_HEADERS, post } from '#support/backend/api-fixture.ts'
+import {
+  activeSession,
+  bearer,
+  type Fixture,
+  fixture,
+  JSON_HEADERS,
+  post,
+} from '#support/backend/api-fixture.ts'
 import { guestServer, KEY, OTHER_KEY } from './guest-fixture.ts'
 import { ALICE, GAME_SERVER, OPERATOR, playerToken } from '#support/backend/match-fixture.ts'
 import { chargeNetwork } from '#support/backend/rate-limits.ts'
@@ -170,6 +177,16 @@ describe('the limits on guests', () => {
     expect(await startTimes(30, server, guest)).toBe(201)
     expect(await startTimes(1, server, guest)).toBe(429)
     expect(await startTimes(31, server, { user_id: 'guest-al', token: playerToken('guest-al') })).toBe(201)
+  })
+
+  it('[ACC-666] do not count a start that resumes a session, as a page does when it reloads', async () => {
+    const server = await guestServer()
+    const { body: guest } = await logIn(server)
+    server.fakes.handleStart = async () => ({
+      kind: 'session',
+      result: { outcome: 'resumed', session: activeSession },
+    })
+    expect(await startTimes(31, server, guest)).toBe(200)
   })
 
   it('[ACC-666] count a start that the client abandons', async () => {
