@@ -15,6 +15,13 @@ it('every name of a limit is in use', () => {
   expect(NAMES.filter((name) => !sources.some(([, text]) => text.includes(`'${name}'`)))).toEqual([])
 })
 
+it('[LOAD-2390] a test expects each name of a limit', () => {
+  const tests = [...readProject('test/{unit,integration}/**/*.test.ts').values()].join('\n')
+  const isExpected = (name: string) =>
+    tests.includes(`limit: '${name}'`) || tests.includes(`"limit":"${name}"`)
+  expect(NAMES.filter((name) => !isExpected(name))).toEqual([])
+})
+
 it('[LOAD-2390] the backend rejects a request for load without a name only where no limit is the cause', () => {
   const unnamed = /new OverloadedError\(|new (?!LimitError)\w+\(\s*'(overloaded|rate_limited|cooldown)'/g
   const places = sources.flatMap(([path, text]) => Array.from(text.matchAll(unnamed), () => path))

@@ -15,7 +15,11 @@ import { testApp, testDeps, TIMEOUT_MS } from '../../platform/http/test-app.ts'
 const OVERLOADED = {
   status: 503,
   headers: { 'retry-after': '1' },
-  body: expect.stringMatching(/"code":"overloaded".*"limit":"(request|download)_queue"/),
+  body: expect.stringMatching(/"code":"overloaded".*"limit":"request_queue"/),
+}
+const DOWNLOAD_SHED = {
+  ...OVERLOADED,
+  body: expect.stringMatching(/"code":"overloaded".*"limit":"download_queue"/),
 }
 
 /** A server on which each turn of the event loop takes `turnMs`. Its routes never respond. */
@@ -251,13 +255,13 @@ describe('a flood of downloads', () => {
   it('[LOAD-2351] is shed at once if its queue is full', async () => {
     const { get, advance } = createServer(100)
     const responses = Array.from({ length: MAX_QUEUE_LENGTH + 1 }, () => get('/file'))
-    expect(await Promise.race([responses.at(-1), advance(50)])).toMatchObject(OVERLOADED)
+    expect(await Promise.race([responses.at(-1), advance(50)])).toMatchObject(DOWNLOAD_SHED)
   })
 
   it('[LOAD-2351] is shed after 30 seconds', async () => {
     const { advance, responses } = floodServer(1_000)
     await advance(MAX_DOWNLOAD_WAIT_MS + 6_000)
-    expect(await responses.at(-1)).toMatchObject(OVERLOADED)
+    expect(await responses.at(-1)).toMatchObject(DOWNLOAD_SHED)
   })
 })
 

@@ -70,7 +70,7 @@ it.each([
 ])('[LOAD-1742] %s is rejected with Retry-After until the moves have caught up', async (line, body) => {
   const { send, catchUp } = await serverWithLateMoves()
   const rejected = await send(MALLORY, line, body).expect(503).expect('retry-after', '5')
-  expect(rejected.body.code).toBe('overloaded')
+  expect(rejected.body).toMatchObject({ code: 'overloaded', limit: 'newcomers' })
 
   await catchUp()
   expect((await send(MALLORY, line, body)).ok).toBe(true)

@@ -147,6 +147,13 @@ describe('the console feed', () => {
     expect(operator.closed).toBeUndefined()
   })
 
+  it('[LOAD-2390] rejects a further console once operators have all the places', async () => {
+    const { open } = createConsole()
+    const operator = { kind: 'operator', name: 'ann', readOnly: true } as const
+    await Promise.all(Array.from({ length: MAX_CONSOLES }, () => open(operator)))
+    await expect(open(operator)).rejects.toMatchObject({ code: 'overloaded', limit: 'consoles' })
+  })
+
   it('[CON-8] closes a pending socket with 1012 at shutdown instead of an authentication error, and rejects new sockets', async () => {
     const { open, feeds } = createConsole({
       identify: () => ({ kind: 'operator', name: 'ann', readOnly: true }),

@@ -46,7 +46,7 @@ it('[HTTP-1401] a socket keeps its place, and gets `queued` messages only if it 
 it('[HTTP-1401] a full server evicts anonymous sockets, but not the players in its queue', async () => {
   const { joinQueue, connect } = await busyServer()
   const [first, anonymous, second] = [await joinQueue(), await connect(), await joinQueue()]
-  await expect(connect()).rejects.toMatchObject({ code: 'overloaded' })
+  await expect(connect()).rejects.toMatchObject({ code: 'overloaded', limit: 'server_sockets' })
   expect([first.closed, anonymous.closed, second.closed]).toMatchObject([
     undefined,
     { code: 1012 },

@@ -84,7 +84,7 @@ it('[ACC-666] charges the address more for a message that is full of small value
 })
 
 const address = '203.0.113.1'
-const REJECTED = { code: 'rate_limited' }
+const REJECTED = { code: 'rate_limited', limit: 'address_sockets' }
 
 it.each([
   ['send no token', {}],

@@ -162,7 +162,9 @@ describe('a move on the socket', () => {
     for (let count = 0; count < 3; count++) await post(ALICE, { move: 'illegal' }).expect(422)
     for (let count = 0; count < 2; count++) await alice.move({ move: 'illegal' })
 
-    expect(await alice.move()).toMatchObject([{ problem: { code: 'rate_limited' }, retry_after: 1 }])
+    expect(await alice.move()).toMatchObject([
+      { problem: { code: 'rate_limited', limit: 'player_moves' }, retry_after: 1 },
+    ])
     await post(ALICE).expect(429)
   })
 

@@ -32,15 +32,22 @@ const longHeader = (length: number) => Buffer.from([TEXT_FRAME, 0xfe, length >> 
 let server: HttpServer
 let wire: Wire
 let messages: string[]
+let floods: number
 let serverSide: ClientSocket
 let accepted: PromiseWithResolvers<Socket>
 let closed: PromiseWithResolvers<void>
 
 beforeEach(async () => {
   messages = []
+  floods = 0
   accepted = Promise.withResolvers()
   closed = Promise.withResolvers()
-  const listener = { message: (text: string) => void messages.push(text), pong() {}, closed: closed.resolve }
+  const listener = {
+    message: (text: string) => void messages.push(text),
+    pong() {},
+    flooded: () => void (floods += 1),
+    closed: closed.resolve,
+  }
   server = await listen(
     (req, res) => {
       acceptWebSocket(req, res, (socket) => {
@@ -93,8 +100,23 @@ it.each(FLOODS.flatMap((flood) => ['with', 'after'].map((when) => [when, ...floo
     const parsed = emit.mock.calls.filter(([name]) => name === event).length
     expect(parsed).toBeGreaterThan(0)
     expect(parsed).toBeLessThan(300)
+    expect(wire.received).toContain('socket_messages: ')
+    expect(floods).toBe(1)
   },
 )
+
+it('[LOAD-2391] a flood is not reported if the server is already closing its socket', async () => {
+  wire.write(HANDSHAKE)
+  const socket = await accepted.promise
+  serverSide.close(CLOSE.tooManyMessages, 'player_requests: too many')
+  wire.write(Buffer.alloc(7 * 200, Buffer.from(oneByteFrame(TEXT_FRAME))))
+  await eventually('the flood arrives', async () => socket.bytesRead === HANDSHAKE.length + 7 * 200)
+  socket.destroy()
+  await closed.promise
+
+  expect(messages.length).toBeLessThan(200)
+  expect(floods).toBe(0)
+})
 
 it('[LIVE-1960] the pongs that the server has requested do not count as a flood', async () => {
   wire.write(HANDSHAKE)

@@ -79,7 +79,7 @@ it('[MATCH-9] a match accepts five updates per second, not counting retries', as
   const update = (stateVersion: number) =>
     match.update(ann, { stateVersion, state: 0, updateId: `id${stateVersion}` })
   for (const version of [0, 1, 2, 3, 4, 4]) await update(version)
-  await expect(update(5)).rejects.toMatchObject({ code: 'rate_limited' })
+  await expect(update(5)).rejects.toMatchObject({ code: 'rate_limited', limit: 'state_updates' })
   await advance(1_000)
   expect(await update(5)).toMatchObject({ stateVersion: 6 })
 })

@@ -69,6 +69,7 @@ describe('one guest in a daily queue', () => {
     expect(problems[0]).toMatchObject({
       status: 429,
       code: 'cooldown',
+      limit: 'unplayed_seats',
       detail: expect.stringMatching(/gave up .* Try again in \d+ s/),
     })
   })

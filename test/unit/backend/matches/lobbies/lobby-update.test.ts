@@ -163,7 +163,7 @@ describe('many lobby updates', () => {
       )
 
     for (let count = 0; count < 10; count++) await rename(count)
-    await expectCode(rename(10), 'rate_limited')
+    await expect(rename(10)).rejects.toMatchObject({ code: 'rate_limited', limit: 'lobby_updates' })
     await advance(1_000)
     await rename(10)
     await expectCode(rename(11), 'rate_limited')

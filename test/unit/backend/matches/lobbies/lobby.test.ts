@@ -180,7 +180,7 @@ it('[MATCH-96] a seat in a live lobby counts against the limit from the start, h
 
   const create = () => put('bob', undefined, { lobby: 'new' })
   for (let count = 0; count < 4; count++) await matchOf((await create()).ticket.matchId ?? '').leave('bob')
-  await expect(create()).rejects.toMatchObject({ code: 'cooldown' })
+  await expect(create()).rejects.toMatchObject({ code: 'cooldown', limit: 'new_matches' })
 })
 
 it('[LOBBY-5] creating a lobby counts against the limit, so that one player cannot fill the store', async () => {
@@ -249,7 +249,10 @@ describe('starting a lobby', () => {
     for (let count = 0; count < 5; count++) await lobby.start('ann').then(() => advance(10))
     await expect(lobby.start('ann')).rejects.toMatchObject({ code: 'cooldown' })
     await lobby.leave('ann')
-    await expect(put('ann', undefined, { lobby: 'new' })).rejects.toMatchObject({ code: 'cooldown' })
+    await expect(put('ann', undefined, { lobby: 'new' })).rejects.toMatchObject({
+      code: 'cooldown',
+      limit: 'new_matches',
+    })
   })
 })
 

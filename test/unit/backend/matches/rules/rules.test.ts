@@ -91,7 +91,7 @@ describe('a move', () => {
         message: 'That move is illegal.',
       })
     for (let count = 0; count < 5; count++) await match.move('ann', 1)
-    await expect(match.move('ann', 1)).rejects.toMatchObject({ code: 'rate_limited' })
+    await expect(match.move('ann', 1)).rejects.toMatchObject({ code: 'rate_limited', limit: 'player_moves' })
     await advance(500)
     for (let count = 0; count < 5; count++) await match.move('bob', 1)
     await expect(match.move('bob', 1)).rejects.toMatchObject({ code: 'rate_limited' })

@@ -47,6 +47,12 @@ it('[MATCH-243] a player’s requests leave room for the backend’s', async () 
   expect(codes.slice(5)).toEqual(['rate_limited', 'ok'])
 })
 
+it('[LOAD-2390] the sixth pending request for a ticket is rejected with the name of its limit', async () => {
+  const { get } = createCluster()
+  void codesOf(times(5, () => get('eve')))
+  await expect(get('eve')).rejects.toMatchObject({ code: 'rate_limited', limit: 'pending_changes' })
+})
+
 it('[MATCH-243] strangers who try to start a match do not block its failover', async () => {
   const cluster = createCluster({ allocator: ALLOCATOR })
   const match = await cluster.play('ann', 'bob')

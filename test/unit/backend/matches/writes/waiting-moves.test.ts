@@ -129,7 +129,7 @@ describe('while the rules are busy', () => {
     const outcome = send('ann', 'busy', { priority: 'high' })
     await advance(100)
 
-    expect(outcome()).toMatchObject({ code: 'rate_limited' })
+    expect(outcome()).toMatchObject({ code: 'rate_limited', limit: 'rules_time' })
   })
 
   it('[LOAD-2303] the moves ahead of a waiting move are stored, and the moves behind it wait', async () => {

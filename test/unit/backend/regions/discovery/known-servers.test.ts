@@ -97,7 +97,12 @@ describe('the list of known servers', () => {
   it('[REG-4] limits the number of instances, but still renews existing entries when it is full', () => {
     const { servers } = newServers()
     for (let count = 0; count < MAX_KNOWN_SERVERS; count++) servers.register(registration(`r${count}`))
-    expect(() => servers.register(registration('one-more'))).toThrow(/full \(1000 servers\)/)
+    expect(() => servers.register(registration('one-more'))).toThrow(
+      expect.objectContaining({
+        limit: 'known_servers',
+        message: expect.stringContaining('full (1000 servers)'),
+      }),
+    )
     expect(servers.register(registration('r7')).region).toBe('r7')
   })
 

@@ -40,6 +40,16 @@ const peek = (result: Promise<unknown>) =>
   Promise.race([result, new Promise((resolve) => setImmediate(resolve, PENDING))])
 
 describe('group commit', () => {
+  it('[LOAD-2390] rejects a write while 20,000 others are waiting for the disk', async () => {
+    const { runtime } = manualRuntime()
+    const commits = new GroupCommit(() => new Promise(() => {}), runtime, silentLogger)
+    const submit = () => commits.submit('a write', runtime.deadline(DEADLINE_MS), () => ({}))
+    for (let count = 1; count < 20_000; count++) void submit()
+
+    expect(await peek(submit())).toBe(PENDING)
+    await expect(submit()).rejects.toMatchObject({ code: 'overloaded', limit: 'disk_queue' })
+  })
+
   it('[DSK-1] responds after the flush, and groups later operations into the next flush', async () => {
     const { transactions, commits } = manualDisk()
     const { written, submit } = submitter(commits)

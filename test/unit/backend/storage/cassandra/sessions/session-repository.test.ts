@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from '@jest/globals'
-import { assert, OverloadedError } from '#src/base/errors.ts'
+import { LimitError } from '#src/backend/admission/admission.ts'
+import { assert } from '#src/base/errors.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import { MAX_QUEUED_CALLS_PER_USER } from '#src/backend/admission/user-queue.ts'
 import { createRepository, DEADLINE_MS } from './repository-fixture.ts'
@@ -192,6 +193,8 @@ describe('session repository', () => {
     )
     await advance(DEADLINE_MS + 1)
     const results = await Promise.all(calls)
-    expect(results.filter((result) => result instanceof OverloadedError)).toHaveLength(1)
+    expect(results.filter((result) => result instanceof LimitError)).toMatchObject([
+      { code: 'overloaded', limit: 'user_queue' },
+    ])
   })
 })
