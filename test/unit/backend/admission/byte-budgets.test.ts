@@ -91,6 +91,15 @@ describe('the byte budget of an account', () => {
     expect(rate / MIB).toBeLessThan(1.1)
   })
 
+  it("[LOAD-1911] is needed for a spectator's poll, even if the view is cached", async () => {
+    const server = meteredServer()
+    const poll = `GET /game/matches/${await server.startLobby('live', 'bob')}/public`
+    await server.send(BOB, poll).expect(200)
+    useUpBudget(server, 'alice')
+
+    expect((await server.send(ALICE, poll)).body).toMatchObject({ status: 429, limit: 'player_bytes' })
+  })
+
   it("[LOAD-1911] pays for reading another player's match", async () => {
     const server = meteredServer()
     const [id] = await startLargeMatches(server, 'bob', 1)
