@@ -20,7 +20,7 @@ export function monitorPeers(deps: Omit<PeerMonitorDeps, 'peerLeases'>) {
   return { peerMonitor, readLeases }
 }
 
-function toLease({ runId, ...fields }: Renewal): ServerLease {
+export function toLease({ runId, ...fields }: Renewal): ServerLease {
   const descriptor = { ...regionServer('eu'), role: 'regional', runId } as const
   return { name: runId, meshAddress: runId, descriptor, ...fields }
 }

@@ -1,13 +1,16 @@
 // Tests whom a server rejects while its running matches are waiting.
 import { expect, it, jest } from '@jest/globals'
+import { Newcomers } from '#src/backend/admission/newcomers.ts'
 import type { ComposeDeps } from '#src/backend/wiring/deps.ts'
 import { PROBLEM_TYPE } from '#src/platform/http/headers.ts'
+import type { RequestLocals } from '#src/platform/http/locals.ts'
 import { createProblemDocument } from '#src/platform/http/problems.ts'
 import { CONFIG } from '#support/backend/composed-main.ts'
 import { ALICE, MALLORY, matchServer, OPERATOR, playerToken } from '#support/backend/match-fixture.ts'
 
 const LATE_MOVES = 16
 const WAIT_MS = 2_000
+const SHED = new Error('the read was shed')
 
 /** Reaches a region that rejects every start, in a way that the main server relays. */
 const client: ComposeDeps['client'] = {
@@ -116,6 +119,25 @@ it('[LOAD-1742] a player in a match can start a new session, read the ticket and
   await send(ALICE, 'GET /game/players/alice/ticket').expect(200)
   await send(ALICE, `POST ${path}/moves`, { update_id: 'one', state_version: 1, move: 1 }).expect(200)
   await catchUp()
+})
+
+it('[LOAD-1742] an operator can still list the players', async () => {
+  const { send, catchUp } = await serverWithLateMoves()
+  await send(OPERATOR, 'GET /game/players').expect(200)
+  await catchUp()
+})
+
+it.each([
+  ['this server follows', { hasOpenTicket: () => true, readHasOpenTicket: () => Promise.reject(SHED) }, true],
+  ['only the store has', { hasOpenTicket: () => false, readHasOpenTicket: async () => true }, true],
+  ['cannot exist without queues', undefined, false],
+])('[LOAD-1742] a ticket that %s decides whether a player gets in', async (_title, tickets, getsIn) => {
+  const newcomers = new Newcomers({ load: { isSaturated: true }, movesInFlight: { isBehind: true }, tickets })
+  const locals = { context: {} } as RequestLocals
+  const code = await newcomers
+    .checkCapacityFor('alice', locals)
+    .catch((error: { code: string }) => error.code)
+  expect([code, locals.wasShed]).toEqual(getsIn ? [undefined, undefined] : ['overloaded', true])
 })
 
 it.each([

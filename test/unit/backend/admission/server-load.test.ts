@@ -22,7 +22,7 @@ function startServer() {
     for (let passedMs = 0; passedMs < ms; passedMs += 250) sinceMs = pass(250, utilization).sustainedSinceMs
     return sinceMs && sinceMs - WALL_OFFSET_MS
   }
-  return { load, storeLimit, pass, run }
+  return { load, storeLimit, runtime, pass, run }
 }
 
 describe('a saturated event loop', () => {
@@ -93,4 +93,10 @@ it('[LOAD-1745] reports the utilization of the more loaded resource, and smooths
   // The later calls of an admitted request can exceed the limit.
   storeLimit.inFlight = 100
   expect(pass(120_000, 0.4).ratio).toBeCloseTo(1)
+})
+
+it('[MATCH-207] reports the time in long turns, which is zero unless something measures it', () => {
+  const { load, storeLimit, runtime } = startServer()
+  const measured = new ServerLoad({ storeLimit, runtime, longTurnMs: () => 400 })
+  expect([measured.longTurnMs(), load.longTurnMs()]).toEqual([400, 0])
 })

@@ -123,6 +123,25 @@ describe('the queue', () => {
     expect(load.isHighPriorityLate).toBe(true)
   })
 
+  it.each([
+    ['move', 999, false, false],
+    ['move', 1_000, true, false],
+    ['move', 2_499, true, false],
+    ['move', 2_500, true, true],
+    ['high', 2_500, true, false],
+    ['high', 5_000, true, true],
+    ['normal', 5_000, true, false],
+  ] as const)(
+    '[MATCH-427] after a call of priority %s has waited for %i ms, is saturated (%s) and late (%s)',
+    async (priority, waitMs, isSaturated, isLate) => {
+      const { load, call, runtime, advance, finishOne } = fullLimit()
+      void call('waiting', priority, runtime.deadline(60_000))
+      await advance(waitMs)
+      await finishOne()
+      expect([load.isStoreSaturated, load.isHighPriorityLate]).toEqual([isSaturated, isLate])
+    },
+  )
+
   it('[LOAD-3] is bounded for each priority separately', async () => {
     const { limit, call } = fullLimit()
     for (let index = 0; index < MAX_QUEUED_CALLS; index++) void call('poll', 'low')

@@ -1,14 +1,17 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import { ServerLoad } from '#src/backend/admission/server-load.ts'
 import { StoreLimit } from '#src/backend/admission/store-limit.ts'
 import type { ServerLease } from '#src/backend/regions/discovery/server-registry.ts'
 import { setInitialTime } from '#src/backend/regions/health/clock-check.ts'
 import { PeerLeases } from '#src/backend/regions/health/peer-leases.ts'
-import { ServerHealth } from '#src/backend/regions/health/server-health.ts'
+import { isHealthyMember, ServerHealth } from '#src/backend/regions/health/server-health.ts'
 import type { PeerOutages } from '#src/backend/regions/outages/outages.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { every } from '#src/base/runtime-port.ts'
 import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
+import { idleLoad } from '#support/idle-load.ts'
+import { manualRuntime } from '#support/manual-runtime.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
 import { regionServer } from '#support/region-server.ts'
 import { SimClock } from '#support/simulation/world/sim-clock.ts'
 import { SimProcess, simRuntime } from '#support/simulation/world/sim-process.ts'
@@ -405,4 +408,174 @@ it('[HEALTH-2] a server that starts right after an outage of the store makes no 
   for (const { faults } of [a, b]) faults.call = async () => {}
   add()
   expect(await run(6_000)).toEqual([])
+})
+
+/** Starts one server. The test decides what its peers respond, and what their leases say. */
+async function startAlone() {
+  const { runtime, advance, freeze } = manualRuntime()
+  const { log, lines } = recordingLogger()
+  const world = { hasReliablePeer: true, isPartitioned: false, isLocked: false, queries: 0 }
+  const probes = { isInOutage: false, isFlapping: false }
+  const peerLeases = { freshLeases: [] as ServerLease[], hasReliableLease: false }
+  const load = { ...idleLoad(), idleMs: () => runtime.monotonicNowMs() }
+  const isLocked = () => world.isLocked
+  const health = new ServerHealth({ registry: {}, peerLeases, load, isLocked, runtime, log })
+  const hasReliablePeer = async () => {
+    world.queries += 1
+    return world.hasReliablePeer
+  }
+  health.start({ hasReliablePeer, isPartitioned: async () => world.isPartitioned }, probes)
+  await advance(0)
+
+  /** Makes registry calls, and returns the problem after the next check. */
+  async function call(times: number, work: () => Promise<void> = async () => {}) {
+    for (let count = 0; count < times; count++) await health.observe(work).catch(() => {})
+    await advance(1_000)
+    return health.problem
+  }
+
+  /** Checks the mesh several times, and returns the problem. */
+  async function ping(times: number, peers: Partial<ServerLease>[], canReach = (_names: string[]) => false) {
+    const lease = { descriptor: DESCRIPTOR, meshAddress: '', renewedAt: 0, isInMesh: true, isReliable: true }
+    peerLeases.freshLeases = peers.map((fields, index) => ({ ...lease, name: `peer${index}`, ...fields }))
+    for (let count = 0; count < times; count++)
+      await health.compareLeases([], async (names) => canReach(names))
+    return health.problem
+  }
+  return { health, world, probes, peerLeases, lines, advance, freeze, call, ping }
+}
+
+describe('the check of the store', () => {
+  it('[HEALTH-1] takes three failures to fail, and nine fast calls to pass again, and logs both', async () => {
+    const { health, call, lines, world } = await startAlone()
+    expect([await call(5), world.queries]).toEqual([undefined, 0])
+    expect([await call(2, fail), await call(1, fail), health.mayDecide]).toEqual([undefined, 'store', false])
+    expect([await call(8), await call(1), health.mayDecide]).toEqual(['store', undefined, true])
+    expect(lines).toEqual([expect.stringMatching(/is unhealthy/), expect.stringMatching(/checks again/)])
+  })
+
+  it('reports the last problem before the server became unhealthy', async () => {
+    const { call, advance } = await startAlone()
+    await call(2, fail)
+    expect([await call(1, () => advance(1_500)), await call(1, fail)]).toEqual(['slow', 'slow'])
+  })
+
+  it('[HEALTH-2] passes again without a reliable peer, but only once the store works', async () => {
+    const { call, world, probes } = await startAlone()
+    await call(3, fail)
+    world.hasReliablePeer = false
+    expect(await call(1, fail)).toBe('store')
+    probes.isInOutage = true
+    expect(await call(1)).toBe('store')
+    probes.isInOutage = false
+    expect(await call(0)).toBeUndefined()
+  })
+
+  it.each([
+    [true, true, 'store'],
+    [true, false, undefined],
+    [false, true, undefined],
+  ])(
+    '[HEALTH-1] needs no reliable peer only in a partition (%s) with an outage (%s)',
+    async (isPartitioned, isInOutage, problem) => {
+      const { call, world, probes } = await startAlone()
+      Object.assign(world, { hasReliablePeer: false, isPartitioned })
+      probes.isInOutage = isInOutage
+      expect(await call(3, fail)).toBe(problem)
+    },
+  )
+
+  it.each([
+    [true, 'slow'],
+    [false, undefined],
+  ])(
+    '[HEALTH-1] of a server that keeps freezing relies on a reliable lease (%s), whatever its calls show',
+    async (hasReliableLease, problem) => {
+      const { health, call, freeze, world, peerLeases } = await startAlone()
+      world.hasReliablePeer = false
+      peerLeases.hasReliableLease = hasReliableLease
+      for (let count = 0; count < 3; count++) {
+        await freeze(3_000)
+        await call(0)
+        await call(3)
+      }
+      expect(health.problem).toBe(problem)
+    },
+  )
+
+  it('[HEALTH-2] of any other server ignores the leases, which can predate an outage', async () => {
+    const { call, world, peerLeases } = await startAlone()
+    world.hasReliablePeer = false
+    peerLeases.hasReliableLease = true
+    expect(await call(3, fail)).toBeUndefined()
+  })
+
+  it('ends when the server stops', async () => {
+    const { health, call } = await startAlone()
+    health.stop()
+    expect(await call(3, fail)).toBeUndefined()
+  })
+})
+
+describe('the check of the mesh', () => {
+  it('[HEALTH-1] takes four failed pings to fail, and twelve successful ones to pass again', async () => {
+    const { ping } = await startAlone()
+    expect([await ping(3, [{}, {}]), await ping(1, [{}, {}])]).toEqual([undefined, 'mesh'])
+    expect([await ping(11, [{}], () => true), await ping(1, [{}], () => true)]).toEqual(['mesh', undefined])
+  })
+
+  it.each<[string, Partial<ServerLease>[]]>([
+    ['there is only one peer', [{}]],
+    ['only one peer is in the mesh', [{}, { isInMesh: false }]],
+    ['only one peer has queues', [{}, { descriptor: { ...regionServer('us'), role: 'regional' } }]],
+    ['no peer is reliable', [{ isReliable: false }, { isReliable: false }]],
+  ])('[HEALTH-2] does not fail if %s', async (_title, peers) => {
+    const { ping } = await startAlone()
+    expect(await ping(10, peers)).toBeUndefined()
+  })
+
+  it('pings at most three peers', async () => {
+    const { ping } = await startAlone()
+    const canReach = jest.fn((_names: string[]) => true)
+    await ping(1, [{}, {}, {}, {}], canReach)
+    expect(canReach.mock.calls).toEqual([[['peer0', 'peer1', 'peer2']]])
+  })
+})
+
+it('a server is reliable only while it is healthy and accepts sessions', async () => {
+  const { health, world, call, advance } = await startAlone()
+  await call(1)
+  expect(health.isReliable(DESCRIPTOR, [])).toBe(false)
+  await advance(10_000)
+  expect(health.isReliable(DESCRIPTOR, ['us'])).toBe(true)
+
+  expect(health.isReliable(DESCRIPTOR, ['eu'])).toBe(false)
+  expect(health.isReliable({ ...DESCRIPTOR, capacity: 0 }, [])).toBe(false)
+  expect(health.isReliable({ ...DESCRIPTOR, draining: true }, [])).toBe(false)
+  world.isLocked = true
+  expect([health.problem, health.isReliable(DESCRIPTOR, [])]).toEqual(['key', false])
+})
+
+it('[HEALTH-4] a server whose clock has jumped keeps deciding if no peer can do so instead', async () => {
+  const { add, run } = createCluster()
+  const { health, runtime } = add()
+  await run(15_000)
+  runtime.clock.correct(-MINUTE_MS)
+  expect([health.clock.hasUncheckedJump, health.mayDecide]).toEqual([true, true])
+})
+
+it.each([
+  ['nothing is wrong', 'alive', {}, true],
+  ['the mesh suspects it', 'suspect', {}, false],
+  ['it reports a problem', 'alive', { problem: 'store' }, false],
+  ['it has stopped renewing its lease', 'alive', { runId: 'stopped' }, false],
+] as const)('[HEALTH-1] judges a peer if %s', (_title, status, fields, isHealthy) => {
+  const member = {
+    name: 'eu',
+    address: 'eu',
+    isSelf: false,
+    status,
+    descriptor: { ...DESCRIPTOR, ...fields },
+  }
+  expect(isHealthyMember(member, { hasStoppedRenewing: (runId) => runId === 'stopped' })).toBe(isHealthy)
 })
