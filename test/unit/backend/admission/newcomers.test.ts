@@ -134,10 +134,9 @@ it.each([
 ])('[LOAD-1742] a ticket that %s decides whether a player gets in', async (_title, tickets, getsIn) => {
   const newcomers = new Newcomers({ load: { isSaturated: true }, movesInFlight: { isBehind: true }, tickets })
   const locals = { context: {} } as RequestLocals
-  const code = await newcomers
-    .checkCapacityFor('alice', locals)
-    .catch((error: { code: string }) => error.code)
-  expect([code, locals.wasShed]).toEqual(getsIn ? [undefined, undefined] : ['overloaded', true])
+  const error = await newcomers.checkCapacityFor('alice', locals).catch((caught: unknown) => caught)
+  const rejection = [expect.objectContaining({ code: 'overloaded' }), true]
+  expect([error, locals.wasShed]).toEqual(getsIn ? [undefined, undefined] : rejection)
 })
 
 it.each([

@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import { SessionIdTakenError } from '#src/backend/sessions/errors.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import type { SessionStore } from '#src/backend/sessions/ports.ts'
@@ -33,8 +33,8 @@ function limited(change: Partial<SessionStore>) {
     runtime,
     log: silentLogger,
   }
-  const { store, players, storeLimit } = limitStores(deps as ComposeDeps)
-  return { store, players, storeLimit, reported, advance, deadline: () => runtime.deadline(5_000) }
+  const { store, players, storeLimit, health } = limitStores(deps as ComposeDeps)
+  return { store, players, storeLimit, health, reported, advance, deadline: () => runtime.deadline(5_000) }
 }
 
 describe('a store call', () => {
@@ -52,6 +52,13 @@ describe('a store call', () => {
     const { store, reported, deadline } = limited({ find: () => Promise.reject(error) })
     await expect(store.find('any', 0, deadline())).rejects.toBe(error)
     expect(reported).toEqual([['find', outcome]])
+  })
+
+  it('[HEALTH-4] is not sent while the server may not decide anything', async () => {
+    const { store, health, reported, deadline } = limited({})
+    jest.spyOn(health, 'mayDecide', 'get').mockReturnValue(false)
+    await expect(store.find('any', 0, deadline())).rejects.toThrow(StoreUnavailableError)
+    expect(reported).toEqual([])
   })
 
   it("[LOAD-2] does not wait for one user's flood of starts, exits and scores", async () => {

@@ -136,17 +136,21 @@ describe('failover', () => {
     },
   )
 
-  it('[MATCH-93] an outage of the store does not count as the game server’s silence', async () => {
-    const { play, advance, faults, runtime } = createHostedCluster()
-    const match = await play('ann', 'bob')
-    await match.report('ann', 1)
-    await advance(30_000)
-    faults.storeAvailableSinceMs = runtime.monotonicNowMs()
-    await advance(9_000)
-    expect(await match.report('ann', 1)).toMatchObject({ status: 'running' })
-    await advance(1_000)
-    expect(await match.report('ann', 1)).toMatchObject({ status: 'placing' })
-  })
+  it.each(['an outage', 'an overload'])(
+    '[MATCH-93] %s of the store does not count as the game server’s silence',
+    async (fault) => {
+      const { play, advance, faults, runtime } = createHostedCluster()
+      const match = await play('ann', 'bob')
+      await match.report('ann', 1)
+      await advance(30_000)
+      if (fault === 'an outage') faults.storeAvailableSinceMs = runtime.monotonicNowMs()
+      else faults.load.highPriorityLateAtMs = runtime.monotonicNowMs()
+      await advance(9_000)
+      expect(await match.report('ann', 1)).toMatchObject({ status: 'running' })
+      await advance(1_000)
+      expect(await match.report('ann', 1)).toMatchObject({ status: 'placing' })
+    },
+  )
 
   it('[MATCH-16] the old game server is fenced immediately, and the new one must wait until its epoch is running', async () => {
     const { play, advance, allocation, faults } = createHostedCluster()

@@ -6,6 +6,7 @@ import { RegionHealth } from '#src/backend/regions/failover/region-health.ts'
 import { KnownServers } from '#src/backend/regions/discovery/known-servers.ts'
 import { type RegistryRow, parseRegistryRows } from '#src/backend/regions/discovery/server-registry.ts'
 import { ServerDiscovery } from '#src/backend/regions/discovery/server-discovery.ts'
+import { toLease } from '#support/failure-detection.ts'
 import { idleLoad } from '#support/idle-load.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import {
@@ -45,6 +46,21 @@ describe('the assignment of background work', () => {
 })
 
 describe('region failure detection', () => {
+  it('[DISC-6] marks a region unavailable after three missed renewals, even without the mesh', () => {
+    const { runtime } = manualRuntime()
+    const peerLeases = new PeerLeases(runtime)
+    const regionHealth = new RegionHealth(new KnownServers(runtime, ['main']), peerLeases, runtime)
+    const eu = toLease({ runId: 'eu', renewedAt: runtime.wallNowMs() })
+    const main = { ...eu, name: 'main', descriptor: { ...eu.descriptor, region: 'main' } }
+
+    const states = Array.from({ length: 4 }, () => {
+      regionHealth.recordSnapshot({ ...parseRegistryRows([]), servers: [main, eu] }, 'main')
+      peerLeases.record([eu])
+      return regionHealth.isUnavailable('eu')
+    })
+    expect(states).toEqual([false, false, false, true])
+  })
+
   it('[DISC-5] marks a killed region unavailable within 5 s, but not a drained, healthy or local region', async () => {
     const { world, main, eu, us } = await fleet()
     us.simProcess.kill()
