@@ -5,22 +5,20 @@ type Problem = Readonly<Record<string, unknown>> & { readonly request_id?: strin
  * property is stable, so you can branch on it.
  */
 export class GamemeshError extends Error {
-  // The constructor assigns every field, so `declare` keeps the definitions out of the bundle.
-
   /**
    * A server error code, such as `active_session_exists`, or one of the client's codes: `invalid_argument`,
    * `unsupported_runtime`, `unreachable`, `unexpected_response`, `ticket_timed_out`, `ticket_canceled`,
    * `ticket_rejected`, `session_ended`, `outcome_unknown` or `unexpected_exception`.
    */
-  declare readonly code: string
+  readonly code: string
   /** The HTTP status, if the error came from a server. */
-  declare readonly status: number | undefined
+  readonly status: number | undefined
   /** The ID of the failed request, which you can search for in the server's logs. */
-  declare readonly requestId: string | undefined
+  readonly requestId: string | undefined
   /** The server's problem document. Some codes add fields to it, such as `ticket`. */
-  declare readonly problem: Problem | undefined
+  readonly problem: Problem | undefined
   /** How long to wait before trying again, from the `Retry-After` header. Zero if the server did not say. */
-  declare readonly retryAfterMs: number
+  readonly retryAfterMs: number
 
   constructor(code: string, message: string, status?: number, problem?: Problem, retryAfterMs = 0) {
     super(message)
