@@ -11,9 +11,9 @@ export type State =
    */
   | { readonly name: 'silent'; readonly link: Link; readonly sinceMs: number }
   /**
-   * The silence has lasted, so the game has been notified that the client is reconnecting.
-   * The socket still stays open for a while.
-   * If a saturated server lost all of its sockets after one long stall, their reconnects would keep it saturated.
+   * The silence has lasted, so the game has been notified that the client is reconnecting. The socket still stays open
+   * for a while. If a saturated server lost all of its sockets after one long stall, their reconnects would keep it
+   * saturated for much longer.
    */
   | { readonly name: 'unresponsive'; readonly link: Link }
   /**

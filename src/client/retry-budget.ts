@@ -20,7 +20,7 @@ export class RetryBudget {
   #refilledAtMs = Date.now()
   #busyAtMs = -Infinity
 
-  /** True if the server has recently reported that it or the store is overloaded. */
+  /** True for 4 s after a `busy` message, which means that the server works, but that it or the store is overloaded. */
   get isBusy(): boolean {
     // The wall clock can jump backward.
     return Math.abs(Date.now() - this.#busyAtMs) < BUSY_MS

@@ -133,7 +133,7 @@ export class Server {
 
   /**
    * Resolves to true if the server responds to a request that does not use the store. All callers share one request,
-   * and none can abort it, because a busy server would still have to accept its connection.
+   * and none can abort it, because a slow server would still have to accept its connection.
    */
   probe(): Promise<boolean> {
     return (this.#probe ??= this.#sendProbe())

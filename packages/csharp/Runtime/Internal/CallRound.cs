@@ -98,7 +98,7 @@ namespace Gamemesh.Internal
 
         /// <summary>
         /// After a reconnect, both the resend and a retry may want to send the move, although the
-        /// new server is only busy. While a copy is waiting on the socket, every other attempt
+        /// new server is only slow. While a copy is waiting on the socket, every other attempt
         /// therefore sends nothing, and shares that copy's outcome.
         /// </summary>
         private Task<Json>? TrySendOnSocket(Server server)

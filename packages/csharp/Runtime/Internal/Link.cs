@@ -11,7 +11,7 @@ namespace Gamemesh.Internal
     /// One WebSocket, with its timeouts, pings and token renewals. A link never reconnects. The
     /// timeouts are under "Stay connected" and "Reconnect" in docs/reference/protocol.md.
     /// <para>
-    /// Alice should leave a dead server soon, but she would lose her place in a busy server's
+    /// Alice should leave a dead server soon, but she would lose her place in a slow server's
     /// queue. So an attempt times out after 5 s plus two round trips, and each sign of life in its
     /// first minute resets that to 6 s.
     /// </para>
@@ -119,8 +119,8 @@ namespace Gamemesh.Internal
         public bool IsServerUp { get; private set; }
 
         /// <summary>
-        /// True while a server that is up has not admitted this link, because it is busy or waiting
-        /// for the store.
+        /// True while a server that is up has not admitted this link, because other players are
+        /// ahead or the store is slow.
         /// </summary>
         public bool IsQueued => IsServerUp && Inbox.Count == 0;
 

@@ -31,7 +31,7 @@ namespace Gamemesh.Internal
         private long _cursor;
 
         /// <summary>
-        /// The entries beyond a gap. Without them, a busy match would open a new gap during each
+        /// The entries beyond a gap. Without them, a fast match would open a new gap during each
         /// fetch.
         /// </summary>
         private LogRange? _ahead;
@@ -55,7 +55,7 @@ namespace Gamemesh.Internal
 
         /// <summary>
         /// The state version above which a handler gets every entry. An entry cannot pass it while
-        /// the game's context is busy, so a handler and a read that start together do not overlap.
+        /// the game's code is running, so a handler and a read that start together do not overlap.
         /// </summary>
         public long DeliveredThrough
         {

@@ -135,7 +135,7 @@ namespace Gamemesh.Internal
 
         /// <summary>
         /// Returns whether the server responds. All callers share one request, and none can cancel
-        /// it, because a busy server would still have to accept its connection.
+        /// it, because a slow server would still have to accept its connection.
         /// </summary>
         public Task<bool> ProbeAsync() => _probe ??= SendProbeAsync();
 

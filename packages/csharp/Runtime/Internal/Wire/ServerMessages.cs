@@ -112,10 +112,10 @@ namespace Gamemesh.Internal
     internal sealed record ErrorMessage(ScoreReceipt? Receipt, string Code, string Detail)
         : ServerMessage;
 
-    /// <summary>The socket is waiting for a busy server to admit it.</summary>
+    /// <summary>The socket is waiting for the server to admit it.</summary>
     internal sealed record QueuedMessage : ServerMessage;
 
-    /// <summary>The server has a score, and is waiting for a slow store.</summary>
+    /// <summary>The server works, but it or the store is overloaded.</summary>
     internal sealed record BusyMessage : ServerMessage;
 
     /// <summary>The next message is large, so it may take seconds to arrive.</summary>
