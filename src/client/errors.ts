@@ -1,4 +1,4 @@
-type Problem = Readonly<Record<string, unknown>> & { readonly request_id?: string }
+type Problem = Readonly<Record<string, unknown>> & { readonly request_id?: string; readonly limit?: string }
 
 /**
  * Thrown when an argument is invalid, the server rejects a request, or no server responds in time. The `code`
@@ -13,6 +13,11 @@ export class GamemeshError extends Error {
   readonly code: string
   /** The HTTP status, if the error came from a server. */
   readonly status: number | undefined
+  /**
+   * The name of the limit that rejected the last attempt, such as `player_moves`. Undefined if no limit caused the
+   * error. A newer server can send new names, so log the name, and branch on `code`.
+   */
+  readonly limit: string | undefined
   /** The ID of the failed request, which you can search for in the server's logs. */
   readonly requestId: string | undefined
   /** The server's problem document. Some codes add fields to it, such as `ticket`. */
@@ -25,6 +30,7 @@ export class GamemeshError extends Error {
     this.name = 'GamemeshError'
     this.code = code
     this.status = status
+    this.limit = problem?.limit
     this.requestId = problem?.request_id
     this.problem = problem
     this.retryAfterMs = retryAfterMs
@@ -35,6 +41,11 @@ export const UNEXPECTED_EXCEPTION = 'unexpected_exception'
 
 export function errorWithCause(code: string, message: string, cause: unknown): GamemeshError {
   return Object.assign(new GamemeshError(code, message), { cause })
+}
+
+/** Sets the limit of an error that has no problem document of its own. */
+export function withLimit(error: GamemeshError, limit: string | undefined): GamemeshError {
+  return Object.assign(error, { limit })
 }
 
 /** Every failure that the client expects is already a `GamemeshError`. Anything else is a bug or a missing API. */

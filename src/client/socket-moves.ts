@@ -14,7 +14,12 @@ export interface MoveResponse {
   readonly update_id: string
   /** Omitted if the socket has already delivered the move's state. */
   readonly match?: unknown
-  readonly problem?: { readonly code: string; readonly detail: string; readonly status: number }
+  readonly problem?: {
+    readonly code: string
+    readonly detail: string
+    readonly status: number
+    readonly limit?: string
+  }
   /** In seconds. */
   readonly retry_after?: number
 }

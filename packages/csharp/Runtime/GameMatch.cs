@@ -806,7 +806,10 @@ namespace Gamemesh
                     throw new GamemeshException(
                         "outcome_unknown",
                         $"The write may have been applied. {error.Message}",
-                        error);
+                        error)
+                    {
+                        Limit = error.Limit,
+                    };
                 }
 
                 if (isConflict)

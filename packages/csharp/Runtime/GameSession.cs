@@ -475,7 +475,10 @@ namespace Gamemesh
 
         private void HandleError(ErrorMessage message)
         {
-            var error = new GamemeshException(message.Code, message.Detail);
+            var error = new GamemeshException(message.Code, message.Detail)
+            {
+                Limit = message.Limit,
+            };
             _messageRejected.Raise(error);
             if (message.Receipt != null)
             {

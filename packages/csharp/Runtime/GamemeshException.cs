@@ -30,6 +30,7 @@ namespace Gamemesh
         {
             Code = problem.Code ?? "unexpected_response";
             Status = status;
+            Limit = problem.Limit;
             RetryAfter = retryAfter;
             Problem = problem;
         }
@@ -44,6 +45,13 @@ namespace Gamemesh
 
         /// <summary>The HTTP status, if the error came from a server.</summary>
         public int? Status { get; }
+
+        /// <summary>
+        /// The name of the limit that rejected the last attempt, such as <c>player_moves</c>. Null
+        /// if no limit caused the error. A newer server can send new names, so log the name, and
+        /// branch on <see cref="Code"/>.
+        /// </summary>
+        public string? Limit { get; internal init; }
 
         /// <summary>How long to wait before trying again. Zero if the server did not say.</summary>
         public TimeSpan RetryAfter { get; }

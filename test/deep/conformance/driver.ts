@@ -30,7 +30,7 @@ type Result<Call> = Call extends keyof Results ? Results[Call] : unknown
 
 interface Response {
   readonly result?: unknown
-  readonly error?: { readonly code: string; readonly message: string }
+  readonly error?: { readonly code: string; readonly message: string; readonly limit?: string }
 }
 
 /** A process that runs a client's driver. */
@@ -100,7 +100,7 @@ export class Driver implements AsyncDisposable {
     return this.#events
   }
 
-  /** Sends a command. If the command fails, the promise rejects with an error that has the client's `code`. */
+  /** Sends a command. If the command fails, the promise rejects with an error that has its `code` and `limit`. */
   call<Call extends string>(call: Call, fields: Fields = {}): Promise<Result<Call>> {
     const id = ++this.lastId
     const line = JSON.stringify({ game: this.#game, id, call, ...fields })
@@ -108,7 +108,7 @@ export class Driver implements AsyncDisposable {
     this.#process.write(line)
     const outcome = this.waitFor(`a response to ${call}`, () => this.#responses.get(id)).then(
       ({ result, error }) => {
-        if (error) throw Object.assign(new Error(error.message), { code: error.code })
+        if (error) throw Object.assign(new Error(error.message), { code: error.code, limit: error.limit })
         return result as Result<Call>
       },
     )

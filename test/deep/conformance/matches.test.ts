@@ -263,6 +263,28 @@ scenario('[CLIENT-667] Rate-limited move: is retried over HTTP after `retry_afte
 })
 
 scenario(
+  '[CLIENT-2420] Rejected by a limit: a move and a score report the name of the limit',
+  async (context) => {
+    const { network, player } = await startMatch(context, 'secret-duel')
+    const rejection = { code: 'overloaded', detail: 'Try again later.', limit: 'a_new_limit' }
+    network.editMessages((message) => {
+      if (message['type'] === 'saved') return { type: 'error', ...rejection, write: message['write'] }
+      if (!isMoveResponse(message)) return message
+      const problem = { ...rejection, status: 503 }
+      return [{ type: 'busy' }, { ...message, type: 'move_failed', problem, retry_after: 600 }]
+    })
+
+    await expect(player.save(1)).rejects.toMatchObject({ code: 'overloaded', limit: 'a_new_limit' })
+
+    // After `busy`, the client tries no other server, and the wait is longer than it retries a move.
+    await expect(player.call('move', { move: 'mine' })).rejects.toMatchObject({
+      code: 'outcome_unknown',
+      limit: 'a_new_limit',
+    })
+  },
+)
+
+scenario(
   '[RULES-10, LIVE-708, CLIENT-667] Lost response: a move is applied once, although its socket closes',
   async (context) => {
     const { network, player, opponent } = await startMatch(context, 'secret-duel')

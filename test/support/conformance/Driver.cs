@@ -120,7 +120,8 @@ internal sealed class Driver
         }
         catch (Exception error) when (CodeOf(error) != null)
         {
-            Print(new { id, error = new { code = CodeOf(error), message = error.Message } });
+            var limit = (error as GamemeshException)?.Limit;
+            Print(new { id, error = new { code = CodeOf(error), message = error.Message, limit } });
         }
 
         _pending.TryRemove(id, out _);

@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline'
 import {
   connect,
   type Gamemesh,
+  type GamemeshError,
   type GameSession,
   type Match,
   type MatchEntry,
@@ -187,8 +188,8 @@ function createGame(game: number | undefined): (command: Command) => Promise<voi
       if (!handle) throw new Error(`Unknown command: ${call}`)
       print({ id, result: await handle(command) })
     } catch (error) {
-      const { code = 'driver_failed', message } = error as { code?: string; message: string }
-      print({ id, error: { code, message } })
+      const { code = 'driver_failed', message, limit } = error as Partial<GamemeshError>
+      print({ id, error: { code, message, limit } })
     }
   }
 }

@@ -329,6 +329,27 @@ describe('a move that fails', () => {
     await game.pass(11_000)
     expect(move.outcome).toBe(code)
   })
+
+  it.each([
+    ['rate_limited', 429, 'rate_limited'],
+    ['outcome_unknown', 503, 'overloaded'],
+  ])('[CLIENT-2420] reports %s with the limit of its last %i', async (reported, status, code) => {
+    await start(['eu'])
+    game.respond = () => [status, { code, limit: `limit_${game.sent('moves').length}` }, '50']
+    const failure = game.match.move(1).catch((error) => error)
+    await game.pass(76_000)
+    expect(await failure).toMatchObject({ code: reported, limit: 'limit_2' })
+  })
+})
+
+it('[CLIENT-2420] a request reports the limit of the last rejection, although the next server is down', async () => {
+  await start(['eu', 'us'])
+  game.downHosts = ['us']
+  game.respond = (host) => [503, { code: 'overloaded', limit: `${host}_${game.sent('leave').length}` }, '15']
+  const failure = game.match.leave().catch((error) => error)
+  await game.pass(23_000)
+  expect(game.sent('leave').map(({ host }) => host)).toEqual(['eu', 'us', 'eu', 'us'])
+  expect(await failure).toMatchObject({ code: 'overloaded', limit: 'eu_3' })
 })
 
 describe('a server that has lost the store and closes the socket', () => {

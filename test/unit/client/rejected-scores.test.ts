@@ -40,6 +40,17 @@ it('[CLIENT-6] reports a rejected score, does not resend it after a reconnect, a
   session.disconnect()
 })
 
+it('[CLIENT-2420] reports the limit that rejected a score', async () => {
+  const { session, socket } = connectedSession()
+  session.setScore(1)
+  const saved = session.waitForSave()
+  mock.timers.tick(500)
+
+  socket.receive({ type: 'error', code: 'rate_limited', detail: 'Too many.', limit: 'a_new_limit', write: 0 })
+  await expect(saved).rejects.toMatchObject({ code: 'rate_limited', limit: 'a_new_limit' })
+  session.disconnect()
+})
+
 it('[PLAYER-8] lets the server stamp a first score if the client disconnects before it knows the time', () => {
   const { session, socket } = connectedSession()
   session.setScore(42)

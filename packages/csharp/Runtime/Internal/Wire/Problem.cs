@@ -12,6 +12,7 @@ namespace Gamemesh.Internal
         {
             Code = json["code"].AsString();
             Detail = json["detail"].AsString();
+            Limit = json["limit"].AsString();
             RequestId = json["request_id"].AsString();
             Text = json.Text;
             Ticket = json["ticket"].IsObject ? new TicketSnapshot(json["ticket"]) : null;
@@ -20,6 +21,7 @@ namespace Gamemesh.Internal
 
         public string? Code { get; }
         public string? Detail { get; }
+        public string? Limit { get; }
         public string? RequestId { get; }
 
         /// <summary>The whole document.</summary>

@@ -47,7 +47,8 @@ namespace Gamemesh.Internal
                 "error" => new ErrorMessage(
                     json["write"].Exists ? new ScoreReceipt(json) : null,
                     json["code"].AsString() ?? "",
-                    json["detail"].AsString() ?? ""),
+                    json["detail"].AsString() ?? "",
+                    json["limit"].AsString()),
                 "queued" => new QueuedMessage(),
                 "busy" => new BusyMessage(),
                 "large_message" => new LargeMessageNotice(),
@@ -109,8 +110,11 @@ namespace Gamemesh.Internal
     internal sealed record SavedMessage(ScoreReceipt Receipt) : ServerMessage;
 
     /// <summary>The server rejected a message. Only a score has a receipt.</summary>
-    internal sealed record ErrorMessage(ScoreReceipt? Receipt, string Code, string Detail)
-        : ServerMessage;
+    internal sealed record ErrorMessage(
+        ScoreReceipt? Receipt,
+        string Code,
+        string Detail,
+        string? Limit) : ServerMessage;
 
     /// <summary>The socket is waiting for the server to admit it.</summary>
     internal sealed record QueuedMessage : ServerMessage;
