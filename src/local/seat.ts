@@ -38,7 +38,8 @@ export function createSeat<Game extends GameTypes>(
   { rematch, closed }: SeatDeps,
 ): Match<Game> {
   const { engine, stopped } = host
-  const clock: MatchClock = new MatchClock(() => clock.apply(snapshotOf(host, userId, host.row.stateVersion)))
+  // The engine follows the same monotonic clock, so a new reading after the device has slept would change nothing.
+  const clock = new MatchClock(() => {})
   let sentVersion = host.row.stateVersion
   let unsubscribe: () => void
 
