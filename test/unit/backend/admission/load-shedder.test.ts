@@ -1,17 +1,16 @@
 import { setTimeout } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
-import type { Response } from 'express'
+import type { Request, Response } from 'express'
 import { serveInMemory, type SimRequest } from '#support/simulation/world/sim-http.ts'
-import { MAX_DOWNLOAD_WAIT_MS } from '#src/backend/admission/deadlines.ts'
-import {
-  LoadShedder,
-  MAX_DOWNLOADS_UNDER_LOAD,
-  MAX_QUEUE_LENGTH,
-  MAX_SOCKETS_PER_TURN,
-} from '#src/backend/admission/load-shedder.ts'
+import { hasDisconnected, LoadShedder } from '#src/backend/admission/load-shedder.ts'
+import type { RequestLocals } from '#src/platform/http/locals.ts'
 import { listen } from '#src/platform/http/listen.ts'
 import { testApp, testDeps, TIMEOUT_MS } from '../../platform/http/test-app.ts'
 
+const MAX_DOWNLOAD_WAIT_MS = 30_000
+const MAX_DOWNLOADS_UNDER_LOAD = 16
+const MAX_QUEUE_LENGTH = 10_000
+const MAX_SOCKETS_PER_TURN = 96
 const OVERLOADED = {
   status: 503,
   headers: { 'retry-after': '1' },
@@ -67,6 +66,79 @@ it('[HTTP-1401] admits sockets in batches and in order, however long they wait',
   expect(admitted).toHaveLength(MAX_SOCKETS_PER_TURN)
   await advance(300_000)
   expect(admitted).toEqual(sockets)
+})
+
+it.each([
+  [20, 16],
+  [600, 50],
+])('[HTTP-1401] of %i waiting sockets, admits %i in one turn', async (waiting, expected) => {
+  const { shedder, advance } = createServer()
+  let admitted = 0
+  for (let count = 0; count < waiting; count++) void shedder.admitSocket({}).then(() => (admitted += 1))
+
+  await advance(1)
+  expect(admitted).toBe(expected)
+})
+
+it('counts a client as disconnected as soon as its socket is, although the response closes later', () => {
+  expect(hasDisconnected({ socket: { writable: false } } as Request, { closed: false } as Response)).toBe(
+    true,
+  )
+})
+
+it('drops a forwarded request whose disconnect takes two turns to show', async () => {
+  const { shedder, advance } = createServer(100)
+  let isDisconnected = false
+  const outcome = shedder.admit({ isForwarded: true } as RequestLocals, () => isDisconnected).catch(Object)
+  await advance(150)
+  isDisconnected = true
+  await advance(50)
+
+  expect(await outcome).toMatchObject({ code: 'overloaded' })
+})
+
+describe('a move', () => {
+  function createMover() {
+    const server = createServer()
+    const outcomes: string[] = []
+    const move = (skipsBacklog: boolean, isDisconnected = false) =>
+      void server.shedder
+        .admitMove({} as RequestLocals, () => isDisconnected, { skipsBacklog })
+        .then(
+          () => outcomes.push('admitted'),
+          ({ code }) => outcomes.push(code),
+        )
+    return { ...server, move, outcomes }
+  }
+
+  it('waits behind the backlog unless it has priority', async () => {
+    const { advance, send, move, outcomes } = createMover()
+    void send(32)
+    await advance(0)
+    move(false)
+
+    await advance(2)
+    expect(outcomes).toEqual([])
+    await advance(1)
+    expect(outcomes).toEqual(['admitted'])
+  })
+
+  it('is rejected if its sender had left before it was read', async () => {
+    const { advance, move, outcomes } = createMover()
+    move(true, true)
+
+    await advance(1)
+    expect(outcomes).toEqual(['overloaded'])
+  })
+
+  it('is rejected at once if its queue is full', async () => {
+    const { shedder, advance, move, outcomes } = createMover()
+    for (let count = 0; count < MAX_QUEUE_LENGTH; count++) void shedder.admitTimer()
+    move(true)
+
+    await advance(0)
+    expect(outcomes).toEqual(['overloaded'])
+  })
 })
 
 describe('the queue', () => {
@@ -202,6 +274,30 @@ describe('a low-priority request', () => {
     expect(await response).toMatchObject(OVERLOADED)
     expect(started).toHaveLength(64)
   })
+
+  it('is shed after a quarter of its timeout, although the backlog lasts longer', async () => {
+    const { shedder, advance, get } = createServer(TIMEOUT_MS / 4)
+    for (let count = 0; count < 100; count++) void shedder.admitTimer()
+
+    expect(await Promise.race([get('/low'), advance(TIMEOUT_MS / 2)])).toMatchObject(OVERLOADED)
+  })
+
+  it('starts with at most 15 others in one turn', async () => {
+    const { shedder, advance } = createServer()
+    let admitted = 0
+    for (let count = 0; count < 40; count++)
+      void shedder.admitWhenIdle({} as RequestLocals).then(() => (admitted += 1))
+
+    await advance(1)
+    expect(admitted).toBe(16)
+  })
+
+  it('is shed at once if its queue is full', async () => {
+    const { shedder, advance, get } = createServer()
+    for (let count = 0; count < MAX_QUEUE_LENGTH; count++) void shedder.admitWhenIdle({} as RequestLocals)
+
+    expect(await Promise.race([get('/low'), advance(0)])).toMatchObject(OVERLOADED)
+  })
 })
 
 describe('a flood of downloads', () => {
@@ -260,12 +356,33 @@ describe('a flood of downloads', () => {
 
   it('[LOAD-2351] is shed after 30 seconds', async () => {
     const { advance, responses } = floodServer(1_000)
-    await advance(MAX_DOWNLOAD_WAIT_MS + 6_000)
-    expect(await responses.at(-1)).toMatchObject(DOWNLOAD_SHED)
+    const waitForLast = (ms: number) => Promise.race([responses.at(-1), advance(ms)])
+
+    expect(await waitForLast(MAX_DOWNLOAD_WAIT_MS - 1)).toBeUndefined()
+    expect(await waitForLast(6_001)).toMatchObject(DOWNLOAD_SHED)
   })
 })
 
 describe('a download', () => {
+  it('starts with at most 15 others in one turn, even on an idle server', async () => {
+    const { advance, get, downloads } = createServer()
+    for (let count = 0; count < 40; count++) void get('/file')
+
+    await advance(1)
+    expect(downloads).toHaveLength(16)
+  })
+
+  it('frees its place if its client disconnects in the middle of the file', async () => {
+    const { shedder, advance, get, downloads } = createServer()
+    for (let count = 0; count < 100; count++) void shedder.admitTimer()
+    for (let count = 0; count < 20; count++) void get('/file')
+    await advance(2)
+
+    downloads[0]?.destroy()
+    await advance(2)
+    expect(downloads).toHaveLength(MAX_DOWNLOADS_UNDER_LOAD + 1)
+  })
+
   it('[LOAD-2350] starts in a turn that accepts a connection, however long that turn is', async () => {
     const { shedder, advance, get, downloads } = createServer(TIMEOUT_MS)
     void get('/file')

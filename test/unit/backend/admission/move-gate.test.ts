@@ -66,3 +66,30 @@ it('a move beyond the rate is reported as such even if its rejection is shed', a
 
   await expect(move()).rejects.toMatchObject({ code: 'rate_limited' })
 })
+
+it("a player's sixth move in a second is rejected, and the next one is allowed 200 ms after the first", async () => {
+  const { runtime, advance } = manualRuntime()
+  const gate = new MoveGate(runtime)
+  const waits: MovePriority[] = []
+  const wait = async (priority: MovePriority) => void waits.push(priority)
+  const move = () => gate.run({ kind: 'player', userId: 'ann' } as Caller, wait, async () => 'applied')
+  for (let count = 0; count < 5; count++) await move()
+
+  await advance(199)
+  await expect(move()).rejects.toMatchObject({ code: 'rate_limited' })
+  await advance(1)
+  expect([await move(), waits]).toEqual(['applied', ['low']])
+})
+
+it("the studio's backend has no limit, and each of its moves counts as the only one", async () => {
+  const gate = new MoveGate(manualRuntime().runtime)
+  const caller = { kind: 'operator', name: 'olga', readOnly: false } as const
+  const move = () =>
+    gate.run(
+      caller,
+      async () => {},
+      async (isOnlyMove) => isOnlyMove,
+    )
+
+  expect(await Promise.all(Array.from({ length: 10 }, move))).toEqual(Array(10).fill(true))
+})

@@ -25,6 +25,7 @@ const client: ComposeDeps['client'] = {
 interface Options {
   readonly isSaturated?: boolean
   readonly count?: number
+  readonly lateMs?: number
   readonly areStrangers?: boolean
   readonly config?: ComposeDeps['config']
 }
@@ -33,6 +34,7 @@ interface Options {
 async function serverWithLateMoves({
   isSaturated = true,
   count = LATE_MOVES,
+  lateMs = 1_000,
   areStrangers = false,
   config = CONFIG,
 }: Options = {}) {
@@ -59,7 +61,7 @@ async function serverWithLateMoves({
       : send(OPERATOR, `POST /game/matches/${id}/moves`, move)
   const moves = Promise.all(matchIds.map(post))
   await allArrived.promise
-  await advance(1_000)
+  await advance(lateMs)
   return { ...server, path, catchUp: () => advance(WAIT_MS).then(() => moves) }
 }
 
@@ -142,6 +144,7 @@ it.each([
 it.each([
   ['the server is not saturated', { isSaturated: false }],
   ['only a few moves are late', { count: LATE_MOVES - 1 }],
+  ['the moves have waited for less than a second', { lateMs: 999 }],
   ['the late moves are for matches that their senders are not in', { areStrangers: true }],
 ])('[LOAD-1742] a newcomer gets in if %s', async (_title, options) => {
   const { send, catchUp } = await serverWithLateMoves(options)

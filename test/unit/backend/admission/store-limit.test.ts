@@ -1,13 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
 import { AdaptiveLimit, INITIAL_LIMIT, MIN_LIMIT } from '#src/backend/admission/adaptive-limit.ts'
 import { ServerLoad } from '#src/backend/admission/server-load.ts'
-import { MAX_QUEUED_CALLS, StoreLimit } from '#src/backend/admission/store-limit.ts'
+import { StoreLimit } from '#src/backend/admission/store-limit.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { type Priority, withDeadline, within } from '#src/base/runtime-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 
 const SHED = expect.objectContaining({ code: 'overloaded', limit: 'store_queue' })
 
+const MAX_QUEUED_CALLS = 20_000
 const TIMEOUT_MS = 5_000
 
 describe('the queue', () => {
@@ -141,6 +142,93 @@ describe('the queue', () => {
       expect([load.isStoreSaturated, load.isHighPriorityLate]).toEqual([isSaturated, isLate])
     },
   )
+
+  it('[LOAD-2] gives moves as many turns as high-priority calls', async () => {
+    const { call, started, finishOne } = fullLimit()
+    for (const priority of ['move', 'high'] as const)
+      for (let index = 0; index < 20; index++) void call(priority, priority)
+
+    while (started.length < 16) await finishOne()
+    expect(started.slice(0, 16).filter((name) => name === 'move')).toHaveLength(8)
+  })
+
+  it.each([
+    [999, 0],
+    [1_000, 1],
+  ])('after a call has waited for %i ms, has logged %i warnings of overload', async (waitMs, count) => {
+    const { advance, call, finishOne, warnings } = fullLimit()
+    void call('delayed')
+    await advance(waitMs)
+
+    await finishOne()
+    expect(warnings).toHaveLength(count)
+  })
+
+  it.each([
+    ['normal', 500, 1_000, false],
+    ['move', 500, 1_000, true],
+    ['high', 500, 1_000, true],
+  ] as const)(
+    'decides whether a call with the priority %s that waits for %i of its %i ms can start a surge: %s',
+    async (priority, waitMs, timeoutMs, expected) => {
+      const { runtime, advance, load, call, finishOne } = fullLimit()
+      void call('delayed', priority, runtime.deadline(timeoutMs))
+      await advance(waitMs)
+
+      await finishOne()
+      expect(load.isHighPriorityLate).toBe(expected)
+    },
+  )
+
+  it("adds a call's wait to its deadline, so that a match can stop its clock for that long", async () => {
+    const { runtime, advance, call, finishOne } = fullLimit()
+    const deadline = runtime.deadline(TIMEOUT_MS)
+    void call('delayed', 'move', deadline)
+    await advance(700)
+
+    await finishOne()
+    expect(deadline.queuedMs).toBe(700)
+  })
+
+  it('does not shed a call after another call of its request has started', async () => {
+    const { runtime, advance, call, started, finishOne } = fullLimit()
+    const deadline = runtime.deadline(TIMEOUT_MS)
+    for (const name of ['one', 'two', 'three']) void call(name, 'normal', deadline)
+    await finishOne()
+    await advance(TIMEOUT_MS / 2)
+
+    await finishOne()
+    expect(started).toEqual(['one', 'two', 'three'])
+  })
+
+  it('sheds the overdue calls when another one arrives, even if the store never responds', async () => {
+    const { advance, call } = fullLimit()
+    const result = call('late')
+    await advance(TIMEOUT_MS / 2)
+
+    void call('new')
+    expect(await Promise.race([result, advance(0)])).toMatchObject({ code: 'overloaded' })
+  })
+
+  it('sheds the overdue calls of every priority when a call ends', async () => {
+    const { runtime, advance, call, finishOne } = fullLimit()
+    const result = call('late', 'low')
+    for (let index = 0; index < 5; index++) void call('move', 'move', runtime.deadline(60_000))
+    await advance(TIMEOUT_MS / 2)
+
+    expect(await Promise.race([result, finishOne()])).toMatchObject({ code: 'overloaded' })
+  })
+
+  it('counts a call that expires in the queue as shed, and one that expires later as started', async () => {
+    const { advance, limit, call, finishOne } = fullLimit()
+    void call('started', 'high')
+    await finishOne()
+    for (let index = 0; index < 2; index++) void call('expired', 'low')
+    await advance(TIMEOUT_MS)
+
+    expect(Object.fromEntries(limit.count('queued'))).toEqual({ move: 0, high: 0, normal: 0, low: 0 })
+    expect(Object.fromEntries(limit.count('shed'))).toMatchObject({ high: 0, low: 2 })
+  })
 
   it('[LOAD-3] is bounded for each priority separately', async () => {
     const { limit, call } = fullLimit()
@@ -306,6 +394,43 @@ describe('the limit', () => {
     await advance(3_000)
     expect((await measure(2, scores))[0]?.maxMs).toBeLessThan(100)
     expect(scores.limit.current).toBeGreaterThanOrEqual(INITIAL_LIMIT)
+  })
+})
+
+describe('what the limit learns from', () => {
+  function createLimit() {
+    const { runtime, advance } = manualRuntime()
+    const limit = new StoreLimit(runtime, silentLogger)
+
+    /** Makes 32 calls at once, and waits for them. */
+    async function callAll(operation: string, latencyMs: number, respond: () => unknown = () => 'a row') {
+      const call = () => runtime.sleep(latencyMs).then(respond)
+      for (let index = 0; index < 32; index++)
+        limit.run(operation, 'normal', runtime.deadline(TIMEOUT_MS), call).catch(() => {})
+      await advance(latencyMs)
+    }
+    return { runtime, advance, limit, callAll }
+  }
+
+  it.each([
+    ['another operation', 'read', () => 'a row'],
+    ['calls that found nothing', 'write', () => undefined],
+    ['calls that failed', 'write', () => Promise.reject(new Error('no connection'))],
+  ])('[LOAD-1] does not include the speed of %s', async (_title, operation, respond) => {
+    const { limit, callAll } = createLimit()
+    await callAll(operation, 1, respond)
+
+    await callAll('write', 200)
+    expect(limit.current).toBe(INITIAL_LIMIT)
+  })
+
+  it('[LOAD-1] includes a probe, which shows that the store is distant rather than slow', async () => {
+    const { runtime, advance, limit, callAll } = createLimit()
+    void limit.probe(() => runtime.sleep(300))
+    await advance(300)
+
+    await callAll('write', 1_200)
+    expect(limit.current).toBe(INITIAL_LIMIT)
   })
 })
 

@@ -19,7 +19,7 @@ function setUp(maxWaitMs = Infinity) {
         return runtime.sleep(CALL_MS)
       },
     )
-  return { advance, started, run }
+  return { runtime, windows, advance, started, run }
 }
 
 it("[LOAD-1917] keeps one sender's burst waiting in order, while other senders' calls start at once", async () => {
@@ -54,4 +54,45 @@ it('[LOAD-1917] rejects a call that has waited for too long', async () => {
   await advance(3 * CALL_MS)
   expect(await outcomes.at(-1)).toMatchObject({ code: 'overloaded' })
   expect(started).toEqual(['a1', 'a2', 'a3', 'a4'])
+})
+
+it('stays full for a call that arrives after earlier ones have ended', async () => {
+  const { advance, started, run } = setUp()
+  for (const name of ['a1', 'a2', 'a3', 'a4']) void run('a', name)
+  await advance(CALL_MS)
+
+  void run('a', 'a5')
+  expect(started).toEqual(['a1', 'a2', 'a3', 'a4'])
+})
+
+it('stays full when a call without an expected size ends', async () => {
+  const { runtime, windows, advance, run } = setUp()
+  const runEmpty = (ms: number) =>
+    windows.run(
+      'a',
+      () => 0,
+      runtime.deadline(5_000),
+      () => runtime.sleep(ms),
+    )
+  for (const ms of [10, 20]) void runEmpty(ms)
+  await advance(10)
+  for (const name of ['a1', 'a2']) void run('a', name)
+
+  await advance(10)
+  expect(windows.isFull('a')).toBe(true)
+})
+
+it("adds a call's wait to its deadline, so that a match can stop its clock for that long", async () => {
+  const { runtime, windows, advance, run } = setUp()
+  for (const name of ['a1', 'a2']) void run('a', name)
+  const deadline = runtime.deadline(5_000)
+  void windows.run(
+    'a',
+    () => 1,
+    deadline,
+    async () => {},
+  )
+
+  await advance(CALL_MS)
+  expect(deadline.queuedMs).toBe(CALL_MS)
 })
