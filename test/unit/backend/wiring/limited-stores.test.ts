@@ -7,8 +7,9 @@ import { INITIAL_LIMIT } from '#src/backend/admission/adaptive-limit.ts'
 import { createMetrics } from '#src/backend/telemetry/metrics.ts'
 import type { ComposeDeps } from '#src/backend/wiring/deps.ts'
 import { limitStores } from '#src/backend/wiring/limited-stores.ts'
+import type { ByteBudget } from '#src/base/byte-budget.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
-import { type Deadline, within } from '#src/base/runtime-port.ts'
+import { type Deadline, type DeadlineOptions, within } from '#src/base/runtime-port.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { memoryMatchPorts } from '#support/memory-matches.ts'
 import { memoryPlayers } from '#support/memory-players.ts'
@@ -19,7 +20,7 @@ import { newMain } from '#support/backend/composed-main.ts'
 const stuck = () => new Promise<never>(() => {})
 const abandonable = (_ids: unknown, deadline: Deadline) => within(deadline, 'reading', stuck())
 
-function limited(change: Partial<SessionStore>) {
+function limited(change: Partial<SessionStore>, otherDeps: Partial<ComposeDeps> = {}) {
   const { runtime, advance } = manualRuntime()
   const reported: [string, string][] = []
   const metrics = createMetrics('eu')
@@ -32,9 +33,19 @@ function limited(change: Partial<SessionStore>) {
     metrics,
     runtime,
     log: silentLogger,
+    ...otherDeps,
   }
-  const { store, players, storeLimit, health } = limitStores(deps as ComposeDeps)
-  return { store, players, storeLimit, health, reported, advance, deadline: () => runtime.deadline(5_000) }
+  const limitedDeps = limitStores(deps as ComposeDeps)
+  const deadline = (options?: DeadlineOptions) => runtime.deadline(5_000, options)
+
+  /** Takes every slot until the returned function is called. */
+  function fillSlots(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    for (let index = 0; index < INITIAL_LIMIT; index++)
+      void limitedDeps.storeLimit.run('filler', 'normal', deadline(), () => promise)
+    return resolve
+  }
+  return { ...limitedDeps, reported, advance, deadline, fillSlots }
 }
 
 describe('a store call', () => {
@@ -120,6 +131,129 @@ describe('a store call', () => {
     await Promise.all(calls)
     expect(sent).toEqual([9_000, 'count'])
   })
+})
+
+describe('while every slot is taken', () => {
+  type Call = (stores: ReturnType<typeof limited>, deadline: Deadline) => Promise<unknown> | undefined
+  const ANY = {} as never
+
+  it.each<[string, string, Call]>([
+    ['a keep-alive', 'high', ({ store }, deadline) => store.keepAlive('any', 0, deadline)],
+    ['a relocation', 'high', ({ store }, deadline) => store.relocate('any', ANY, deadline)],
+    ['a read', 'normal', ({ store }, deadline) => store.find('any', 0, deadline)],
+    [
+      'a read for a move',
+      'move',
+      ({ store, deadline }) => store.find('any', 0, deadline({ priority: 'move' })),
+    ],
+    ['a count', 'low', ({ store }, deadline) => store.countActive('eu', deadline)],
+    ['a list of regions', 'low', ({ store }, deadline) => store.activeRegions(deadline)],
+    ['the expiry of sessions', 'low', ({ store }, deadline) => store.expireDue(ANY, deadline)],
+    ['the deletion of sessions', 'low', ({ store }, deadline) => store.deleteEnded(ANY, deadline)],
+    ["an audit's read", 'low', ({ auditStore }, deadline) => auditStore?.find('any', 0, deadline)],
+    ["an audit's check", 'low', ({ auditStore }, deadline) => auditStore?.wasDeleted(ANY, deadline)],
+  ])('[LOAD-2] %s waits with the priority %s', (_title, priority, call) => {
+    const stores = limited({}, { auditStore: ANY })
+    stores.fillSlots()
+    void call(stores, stores.deadline())
+
+    expect(stores.storeLimit.count('queued')).toContainEqual([priority, 1])
+  })
+
+  it('[LOAD-4] the checks of the store do not wait', async () => {
+    const { store, matchmaking, advance, deadline, fillSlots } = limited({})
+    fillSlots()
+    const checks = Promise.all([store.check(deadline()), matchmaking.store.check(deadline())])
+
+    expect(await Promise.race([checks, advance(0)])).toHaveLength(2)
+  })
+
+  it('a server that has become unhealthy rejects new calls at once, and sends none that were waiting', async () => {
+    let isLocked = false
+    const { store, reported, advance, deadline, fillSlots } = limited({}, { isLocked: () => isLocked })
+    const freeSlots = fillSlots()
+    const find = () => store.find('any', 0, deadline()).catch((error: unknown) => error)
+    const waiting = find()
+
+    isLocked = true
+    expect(await Promise.race([find(), advance(0)])).toBeInstanceOf(StoreUnavailableError)
+    freeSlots()
+    expect([await waiting, reported]).toEqual([expect.any(StoreUnavailableError), []])
+  })
+
+  it("a match's row is completed when its write is sent, so that it can include the wait", async () => {
+    const { matchmaking, advance, deadline, fillSlots } = limited({})
+    const freeSlots = fillSlots()
+    let data = 'when queued'
+    const row = { version: 1, data, dataWhenSent: () => data }
+    void matchmaking.store.compareAndSet('matches', 'id', undefined, row, deadline())
+
+    data = 'when sent'
+    freeSlots()
+    await advance(0)
+    expect(await matchmaking.store.read('matches', 'id', 'local', deadline())).toMatchObject({ data })
+  })
+})
+
+describe('the store limit', () => {
+  it.each([
+    [false, 3],
+    [true, 1],
+  ])(
+    "under the policy `allow`, if a user's three starts may repeat (%s), runs %i",
+    async (mayRepeat, count) => {
+      const config = {
+        sessionSettings: { ...DEFAULT_SESSION_SETTINGS, policy: 'allow' },
+      } as ComposeDeps['config']
+      const { store, storeLimit, advance, deadline } = limited({ start: stuck }, { config })
+      const start = { sessionId: SESSION_ID, userId: 'eve', region: 'eu', nowMs: 0, idFrom: 'here' } as const
+      for (let index = 0; index < 3; index++) void store.start({ ...start, mayRepeat }, deadline())
+
+      await advance(0)
+      expect(storeLimit.inFlight).toBe(count)
+    },
+  )
+
+  it('frees the slot of a canceled call that is not a read', async () => {
+    const { store, storeLimit, advance, deadline } = limited({ countActive: abandonable })
+    const request = deadline()
+    store.countActive('eu', request).catch(() => {})
+    request.cancel('the client disconnected')
+
+    await advance(0)
+    expect(storeLimit.inFlight).toBe(0)
+  })
+
+  it('[LOAD-1] distinguishes serial reads from local ones, and learns from the checks', async () => {
+    const { matchmaking, storeLimit, reported, deadline } = limited({})
+    const probe = jest.spyOn(storeLimit, 'probe')
+    for (const level of ['local', 'serial'] as const)
+      await matchmaking.store.read('matches', 'id', level, deadline())
+    await matchmaking.store.check(deadline())
+
+    expect(reported.map(([operation]) => operation)).toEqual(['read_matches', 'read_matches_serial'])
+    expect(probe).toHaveBeenCalledTimes(1)
+  })
+
+  it('[LOAD-1] does not fall after slow calls if the event loop was never idle', async () => {
+    const find = (): Promise<undefined> => runtime.sleep(1_000).then(() => undefined)
+    const { store, matchmaking, storeLimit, runtime, advance, deadline } = limited(
+      { find },
+      { idleMs: () => 0 },
+    )
+    await matchmaking.store.check(deadline())
+    for (let index = 0; index < 10; index++) void store.find('any', 0, deadline())
+
+    await advance(1_000)
+    expect(storeLimit.current).toBe(INITIAL_LIMIT)
+  })
+})
+
+it("[LOAD-1911] a read of players is paid from its deadline's byte budget", async () => {
+  const { players, deadline } = limited({})
+  const budget = { transfer: () => Promise.reject(new Error('used up')) } as unknown as ByteBudget
+
+  await expect(players.readProtectedMetadata('ann', deadline({ budget }))).rejects.toThrow('used up')
 })
 
 it('[LOAD-3, LOAD-4, LOAD-6, LOAD-2391] a server whose store is overloaded responds with 503, stays ready and reports the overload', async () => {
