@@ -1,6 +1,8 @@
 import { describe, expect, it, jest } from '@jest/globals'
+import type { WatchFeed, WatchRequest } from '#src/backend/matches/async/match-watchers.ts'
 import { MatchRouter } from '#src/backend/matches/routing/match-router.ts'
 import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
+import type { ByteBudget } from '#src/base/byte-budget.ts'
 import { asyncCluster, forMatches, TURN_MS, unavailable } from './fixture.ts'
 
 /** Moves go to the regional server, and the sockets to the main server. */
@@ -253,5 +255,72 @@ describe('a watched list', () => {
     for (let step = 0; step < 100 && !hasGivenUp(); step++) await advance(100)
     await match.move('bob')
     expect(await bob.take()).toMatchObject([{ match: { summary: 2 } }])
+  })
+})
+
+describe('the reads for a socket', () => {
+  /** Watches through a server whose only work is this socket, and records the reads of matches. */
+  async function watchDirectly(matchCount: number) {
+    const cluster = await asyncCluster({ webhook: undefined })
+    const { main, faults, memory, runtime } = cluster
+    const ids: string[] = []
+    while (ids.length < matchCount) ids.push((await cluster.lobby(`host ${ids.length}`, 'bob')).matchId)
+    await cluster.advance(11_000)
+
+    const store = { isDown: false }
+    const reads: { atMs: number; owner: string | undefined }[] = []
+    faults.store.read = (table, key, level, deadline) => {
+      if (table !== 'matches') return memory.read(table, key, level, deadline)
+      reads.push({ atMs: runtime.monotonicNowMs(), owner: deadline.budget?.owner })
+      return store.isDown ? unavailable() : memory.read(table, key, level, deadline)
+    }
+
+    const feed = {
+      openBudget: () => budgetOf('socket'),
+      openFirstViewBudget: () => budgetOf('first view'),
+      createMatchFeed: () => ({ sendMatch() {}, close() {} }),
+      sendSummary() {},
+    } as unknown as WatchFeed
+    const { watchers } = main.matches
+    const watch = (request: Partial<WatchRequest>) =>
+      watchers.watch('bob', feed, { ids: [], list: false, ...request })
+    return { ...cluster, ids, store, reads, watchers, watch }
+  }
+
+  function budgetOf(owner: string): ByteBudget {
+    const budget = { owner, admit: () => budget, mustWait: () => false } as unknown as ByteBudget
+    return budget
+  }
+
+  it('[LOAD-1912] are paid by its player, and a single polled match is read every 30 s', async () => {
+    const { ids, reads, watch, watchers, advance } = await watchDirectly(4)
+    watch({ ids })
+    await advance(61_000)
+    await watchers.readAgain('bob', { matchId: ids[0] ?? '', version: 1_000 }, () => true, budgetOf('again'))
+
+    const count = (name: string) => reads.filter(({ owner }) => owner === name).length
+    expect([count('first view'), count('socket'), count('again')]).toEqual([4, 2, 2])
+  })
+
+  it('back off from a second to 30 s while the store fails', async () => {
+    const { ids, store, reads, watch, advance } = await watchDirectly(1)
+    store.isDown = true
+    watch({ ids })
+    await advance(120_000)
+
+    const waitsMs = reads.slice(1).map(({ atMs }, index) => atMs - (reads[index]?.atMs ?? 0))
+    expect(waitsMs[0]).toBeGreaterThanOrEqual(500)
+    expect(Math.max(...waitsMs)).toBeGreaterThanOrEqual(15_000)
+    expect(Math.max(...waitsMs)).toBeLessThanOrEqual(30_000)
+  })
+
+  it('stop after three attempts to read a change, however many events report it', async () => {
+    const { ids, store, reads, watch, watchers, advance } = await watchDirectly(1)
+    store.isDown = true
+    watch({ list: true })
+    for (let count = 0; count < 2; count++) watchers.changed('bob', ids[0] ?? '', 1_000)
+    await advance(20_000)
+
+    expect(reads).toHaveLength(3)
   })
 })

@@ -164,6 +164,16 @@ describe('while the store sheds every write', () => {
     expect(write.mock.calls.length).toBeLessThanOrEqual(20)
   })
 
+  it('[LOAD-2300] the clock stands still between the attempts of that move', async () => {
+    const { send, advance, faults, memory, storedPauseMs } = await startShedding()
+    send('ann', 'play')
+    await advance(3_000)
+    Object.assign(faults.store, memory)
+    await advance(1_000)
+
+    expect(await storedPauseMs()).toBeGreaterThanOrEqual(3_000)
+  })
+
   it('[LOAD-2302] any other move is rejected', async () => {
     const { send, advance } = await startShedding()
     const outcome = send('ann', 'play', { priority: 'high' })
