@@ -1,6 +1,7 @@
 import { expect, it, jest } from '@jest/globals'
 import { MAX_SOCKETS_PER_PLAYER } from '#src/backend/live/player-sockets.ts'
-import { createFeeds, USER } from '#support/backend/feeds-fixture.ts'
+import { within } from '#src/base/runtime-port.ts'
+import { createFeeds, OPERATOR, USER } from '#support/backend/feeds-fixture.ts'
 
 /** A server with room for two sockets, which admits none until `catchUp`. */
 async function busyServer(deps = {}) {
@@ -91,6 +92,63 @@ it('[HTTP-1401] a waiting socket cannot pile up messages, and costs nothing once
 
   await catchUp()
   expect(find).not.toHaveBeenCalled()
+})
+
+it("[HTTP-1401] one account's places are shared by its sessions, and are free again once it is admitted", async () => {
+  const { joinQueue, catchUp } = await busyServer({ maxFeeds: 100 })
+  for (let count = 0; count < MAX_SOCKETS_PER_PLAYER; count++) await joinQueue()
+  expect((await joinQueue({ sessionId: 'another' })).closed).toMatchObject({ code: 4429 })
+
+  await catchUp()
+  expect((await joinQueue()).closed).toBeUndefined()
+})
+
+it('[HTTP-1401] a new token does not wait again', async () => {
+  const { joinQueue, catchUp, waiting, advance } = await busyServer()
+  const client = await joinQueue()
+  await catchUp()
+  waiting.clear()
+
+  client.say({ type: 'token', token: USER })
+  await advance(0)
+  expect(waiting.size).toBe(0)
+})
+
+it("[HTTP-1401] an admitted socket's session is read with a high priority, for at most 5 s", async () => {
+  const { joinQueue, catchUp, store } = await busyServer()
+  const client = await joinQueue()
+  const find = jest
+    .spyOn(store, 'find')
+    .mockImplementation((_id, _nowMs, deadline) => within(deadline, 'the read', new Promise<never>(() => {})))
+
+  await catchUp()
+  expect([find.mock.lastCall?.[2].priority, client.closed]).toMatchObject(['high', { code: 1012 }])
+})
+
+it('[HTTP-1401] a full server evicts a socket that has begun to close while it waits', async () => {
+  const { joinQueue } = await busyServer({ maxFeeds: 1 })
+  const closing = await joinQueue()
+  // The client never completes the closing handshake.
+  closing.close = () => {}
+  closing.say({ type: 'ping', padding: 'x'.repeat(33_000) })
+
+  await expect(joinQueue()).resolves.toMatchObject({ closed: undefined })
+})
+
+it.each([
+  [900, 0],
+  [2_200, 1_100],
+])('an unhealthy server with %i sockets has %i left after a second', async (count, expected) => {
+  let isHealthy = true
+  const { feeds, connect, advance } = await createFeeds({
+    identify: () => OPERATOR,
+    isHealthy: () => isHealthy,
+  })
+  await Promise.all(Array.from({ length: count }, () => connect()))
+
+  isHealthy = false
+  await advance(1_000)
+  expect(feeds.size).toBe(expected)
 })
 
 it('[HTTP-1402] the only server closes all of its sockets at once when it stops', async () => {

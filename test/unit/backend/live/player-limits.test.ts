@@ -40,12 +40,15 @@ describe('the sockets of one player', () => {
 
 describe('the rate limit of one player', () => {
   const ids = Array.from({ length: 100 }, (_, index) => `p${index}`)
+  const matchIds = Array.from({ length: 50 }, () => crypto.randomUUID())
 
   it.each([
     ['pings', { type: 'ping' }, 92],
     ['scores with 4 KiB of metadata', { type: 'score', score: 1, metadata: { a: 'x'.repeat(4_080) } }, 18],
     ['watches of 100 players', { type: 'watch', players: ids }, 4],
     ['watches of the top', { type: 'watch', players: 'top' }, 4],
+    ['watches of 50 matches', { type: 'watch_matches', ids: matchIds }, 7],
+    ['invalid scores', { type: 'score', score: 'high' }, 4],
   ])('[HTTP-45] is shared by eight sockets that send %s', async (_kind, message, expected) => {
     const { connect } = await createFeeds()
     const clients = await Promise.all(Array.from({ length: 8 }, () => connect()))

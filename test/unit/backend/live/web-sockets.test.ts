@@ -1,11 +1,12 @@
 import type { Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { WebSocket } from 'ws'
 import { CLOSE, LARGE_MESSAGE_BYTES, MAX_MESSAGE_BYTES } from '#src/backend/live/protocol.ts'
 import { acceptWebSocket } from '#src/backend/live/web-sockets.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { type HttpServer, listen } from '#src/platform/http/listen.ts'
+import { destroyOldestClosingSocket } from '#src/platform/open-files.ts'
 import type { ClientSocket } from '#src/platform/http/sockets.ts'
 import { Wire } from '#support/e2e/http-wire.ts'
 import { CLOSE_FRAME, readMessages, TEXT_FRAME } from '#support/e2e/websocket-frames.ts'
@@ -23,7 +24,9 @@ const PING_FRAME = 0x89
 const PONG_FRAME = 0x8a
 const FIRST_FRAGMENT = 0x01
 const LAST_FRAGMENT = 0x80
+const MIDDLE_FRAGMENT = 0x00
 const POLICY_VIOLATION = 1008
+const MESSAGE_TOO_BIG = 1009
 const MASK = [0, 0, 0, 0]
 
 const oneByteFrame = (firstByte: number) => [firstByte, 0x81, ...MASK, 0x78]
@@ -160,6 +163,121 @@ it('[LIVE-1524] a frame that arrives one byte at a time closes the socket', asyn
 
   await eventually('the server has reacted', () => closeCode() ?? messages[0])
   expect([closeCode(), messages]).toEqual([POLICY_VIOLATION, []])
+})
+
+/** Returns the server's end of the connection, and a function that moves the stopped clock. */
+async function connect() {
+  let nowMs = Math.ceil(performance.now())
+  jest.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  wire.write(HANDSHAKE)
+  return { socket: await accepted.promise, advance: (ms: number) => void (nowMs += ms) }
+}
+
+const framesOf = (firstByte: number, count: number) =>
+  Buffer.from(Array.from({ length: count }, () => oneByteFrame(firstByte)).flat())
+
+describe('the limit on frames', () => {
+  it.each([
+    [1_000, 50],
+    [60_000, 120],
+  ])('[LIVE-1524] allows 120 at once, and after %i ms another %i', async (pauseMs, count) => {
+    const { advance } = await connect()
+    wire.write(framesOf(TEXT_FRAME, 120))
+    await eventually('the burst arrives', () => messages.length === 120 || closeCode())
+    advance(pauseMs)
+
+    wire.write(framesOf(TEXT_FRAME, 200))
+    expect(await eventually('the close frame arrives', closeCode)).toBe(CLOSE.tooManyMessages)
+    expect(messages).toHaveLength(120 + count)
+  })
+
+  it('[LIVE-1524] counts a ping as 20 frames, and lets nothing through after the first one too many', async () => {
+    await connect()
+    wire.write(Buffer.concat([framesOf(TEXT_FRAME, 1), framesOf(PING_FRAME, 6), framesOf(TEXT_FRAME, 1)]))
+    await eventually('the server has reacted', () => closeCode() ?? messages[1])
+
+    const pongs = Buffer.from(wire.received, 'latin1').filter((byte) => byte === PONG_FRAME)
+    expect([pongs.length, messages.length]).toEqual([5, 1])
+  })
+
+  it('[LIVE-1524] exempts only one pong for each ping', async () => {
+    await connect()
+    serverSide.ping()
+    wire.write(Buffer.concat([framesOf(PONG_FRAME, 8), framesOf(TEXT_FRAME, 1)]))
+
+    expect(await eventually('the server has reacted', () => closeCode() ?? messages[0])).toBe(
+      CLOSE.tooManyMessages,
+    )
+  })
+
+  it('[LIVE-1524] is not refilled while the socket is closing', async () => {
+    const { advance } = await connect()
+    wire.write(framesOf(TEXT_FRAME, 119))
+    await eventually('the burst arrives', () => messages.length === 119)
+    serverSide.close(CLOSE.restart, 'closing')
+    advance(1_000)
+
+    wire.write(framesOf(TEXT_FRAME, 10))
+    await eventually('more frames arrive', () => messages.length > 119)
+    expect(messages).toHaveLength(120)
+  })
+})
+
+describe('a message', () => {
+  it.each([
+    [8, 'x'.repeat(8)],
+    [9, POLICY_VIOLATION],
+  ])('[LIVE-1524] in %i fragments ends in %s', async (count, expected) => {
+    await connect()
+    wire.write(framesOf(FIRST_FRAGMENT, 1), framesOf(MIDDLE_FRAGMENT, count - 2), framesOf(LAST_FRAGMENT, 1))
+
+    expect(await eventually('the server has reacted', () => closeCode() ?? messages[0])).toBe(expected)
+  })
+
+  it('[LIVE-1524] that is too large closes the socket', async () => {
+    await connect()
+    wire.write(longHeader(MAX_MESSAGE_BYTES + 1), 'x'.repeat(MAX_MESSAGE_BYTES + 1))
+
+    expect(await eventually('the server has reacted', () => closeCode() ?? messages[0])).toBe(MESSAGE_TOO_BIG)
+  })
+
+  it('shares a system call with the next one unless it has more than 8 KiB', async () => {
+    const { socket } = await connect()
+    serverSide.send('x'.repeat(8_000))
+    expect(socket.writableCorked).toBe(1)
+
+    serverSide.send('x'.repeat(200))
+    expect(socket.writableCorked).toBe(0)
+  })
+
+  it('that is long and unsent counts in bytes, not in characters', async () => {
+    const { socket } = await connect()
+    // As on a link that is full, no write ever finishes.
+    Object.assign(socket, { _writev() {} })
+    serverSide.send('é'.repeat(8_193))
+
+    expect(serverSide.unsentBytes).toBeGreaterThan(2 * 8_193)
+  })
+})
+
+describe('a client that never confirms the close', () => {
+  it('is cut off after 5 s', async () => {
+    const { socket } = await connect()
+    const setTimeout = jest.spyOn(globalThis, 'setTimeout')
+    serverSide.close(CLOSE.restart, 'closing')
+
+    const [fire, delayMs] = setTimeout.mock.lastCall ?? []
+    fire?.()
+    expect([delayMs, socket.destroyed]).toEqual([5_000, true])
+  })
+
+  it('is cut off at once if the server needs its file', async () => {
+    const { socket } = await connect()
+    serverSide.close(CLOSE.restart, 'closing')
+
+    while (destroyOldestClosingSocket());
+    expect(socket.destroyed).toBe(true)
+  })
 })
 
 it('[LIVE-1940] only a message of more than 16 KiB is announced', async () => {
