@@ -410,12 +410,13 @@ describe('a download', () => {
   })
 
   it('does not start if its client has disconnected', async () => {
-    const { advance, get, downloads } = createServer(100)
+    const { advance, get, downloads, logLines } = createServer(100)
     let disconnect: (() => void) | undefined
     void get('/file', { onDisconnect: (callback) => (disconnect = callback) })
     await advance(50)
     disconnect?.()
     await advance(500)
     expect(downloads).toHaveLength(0)
+    expect(logLines()).toMatchObject([{ status: 499 }])
   })
 })

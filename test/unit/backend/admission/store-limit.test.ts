@@ -164,12 +164,22 @@ describe('the queue', () => {
     expect(warnings).toHaveLength(count)
   })
 
+  it('logs one warning for an overload that lasts', async () => {
+    const { advance, call, finishOne, warnings } = fullLimit()
+    for (let index = 0; index < 3; index++) void call('delayed', 'move')
+    await advance(1_000)
+    await finishOne()
+    await advance(4_000)
+
+    expect(warnings).toHaveLength(1)
+  })
+
   it.each([
     ['normal', 500, 1_000, false],
     ['move', 500, 1_000, true],
     ['high', 500, 1_000, true],
   ] as const)(
-    'decides whether a call with the priority %s that waits for %i of its %i ms can start a surge: %s',
+    'with the priority %s, after a wait of %i ms with a timeout of %i ms, can start a surge: %s',
     async (priority, waitMs, timeoutMs, expected) => {
       const { runtime, advance, load, call, finishOne } = fullLimit()
       void call('delayed', priority, runtime.deadline(timeoutMs))
@@ -420,17 +430,17 @@ describe('what the limit learns from', () => {
     const { limit, callAll } = createLimit()
     await callAll(operation, 1, respond)
 
-    await callAll('write', 200)
+    await callAll('write', 1_000)
     expect(limit.current).toBe(INITIAL_LIMIT)
   })
 
-  it('[LOAD-1] includes a probe, which shows that the store is distant rather than slow', async () => {
+  it('[LOAD-1] includes a probe, which shows that the store is slow rather than distant', async () => {
     const { runtime, advance, limit, callAll } = createLimit()
-    void limit.probe(() => runtime.sleep(300))
-    await advance(300)
+    void limit.probe(() => runtime.sleep(2))
+    await advance(2)
 
-    await callAll('write', 1_200)
-    expect(limit.current).toBe(INITIAL_LIMIT)
+    await callAll('write', 2_000)
+    expect(limit.current).toBeLessThan(INITIAL_LIMIT)
   })
 })
 

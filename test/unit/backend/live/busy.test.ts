@@ -80,7 +80,7 @@ describe('a saturated server', () => {
     other.say(PING)
     expect([other.take('pong').length, client.take('busy').length]).toEqual([1, 1])
 
-    for (let period = 0; period < 3; period++) {
+    for (let period = 0; period < 10; period++) {
       await advance(BUSY_LASTS_MS - 500)
       expect([1, 2]).toContain(client.take('busy').length)
     }

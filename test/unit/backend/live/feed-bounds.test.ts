@@ -39,6 +39,14 @@ describe('a live feed with limits', () => {
     expect(gameServer.closed).toMatchObject({ code: 4401 })
   })
 
+  it('[LIVE-6] does not let a player watch all players', async () => {
+    const client = await (
+      await createFeeds()
+    ).connect({ caller: { kind: 'player', userId: USER, expiresAtMs: Infinity } })
+    client.say({ type: 'watch', players: 'all' })
+    expect(client.closed).toMatchObject({ code: 4403 })
+  })
+
   it('[LIVE-6] splits updates for many players into messages of limited size', () => {
     const players = new Map(
       Array.from({ length: 50 }, (_, id) => [`${id}`, `{"id":"${id}","x":"${'x'.repeat(3_000)}"}`]),

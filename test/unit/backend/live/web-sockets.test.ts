@@ -225,9 +225,9 @@ describe('the limit on frames', () => {
 
 describe('a message', () => {
   it.each([
-    [8, 'x'.repeat(8)],
-    [9, POLICY_VIOLATION],
-  ])('[LIVE-1524] in %i fragments ends in %s', async (count, expected) => {
+    [8, 'arrives', 'x'.repeat(8)],
+    [9, 'closes the socket', POLICY_VIOLATION],
+  ])('[LIVE-1524] in %i fragments %s', async (count, _title, expected) => {
     await connect()
     wire.write(framesOf(FIRST_FRAGMENT, 1), framesOf(MIDDLE_FRAGMENT, count - 2), framesOf(LAST_FRAGMENT, 1))
 
@@ -241,7 +241,7 @@ describe('a message', () => {
     expect(await eventually('the server has reacted', () => closeCode() ?? messages[0])).toBe(MESSAGE_TOO_BIG)
   })
 
-  it('shares a system call with the next one unless it has more than 8 KiB', async () => {
+  it('shares a system call with the next ones until they exceed 8 KiB', async () => {
     const { socket } = await connect()
     serverSide.send('x'.repeat(8_000))
     expect(socket.writableCorked).toBe(1)

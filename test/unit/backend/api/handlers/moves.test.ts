@@ -62,7 +62,7 @@ describe("a player's moves", () => {
     ['alice', 'high'],
     ['mallory', undefined],
   ])(
-    '[LOAD-2304] from %s have a minute if they are the only one, and otherwise 5 s',
+    '[LOAD-2304] from %s have a minute for the first one in flight, and 5 s for any other',
     async (userId, priority) => {
       const { send, calls } = await createServer()
       await send(userId)

@@ -259,7 +259,7 @@ describe('a watched list', () => {
 })
 
 describe('the reads for a socket', () => {
-  /** Watches through a server whose only work is this socket, and records the reads of matches. */
+  /** The socket follows no ticket, so its watch causes all of the recorded reads. */
   async function watchDirectly(matchCount: number) {
     const cluster = await asyncCluster({ webhook: undefined })
     const { main, faults, memory, runtime } = cluster

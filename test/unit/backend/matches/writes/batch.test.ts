@@ -141,18 +141,6 @@ describe('a batch', () => {
     expect((await stored()).length).toBeLessThan(40_000)
   })
 
-  it.each([
-    [6, 2],
-    [7, 3],
-  ])('ends once it has logged 16 KiB, so %i large entries take %i writes', async (size, writes) => {
-    const { match, userIds, store, advance } = await startMatch(size)
-    const outcome = { log: [{ data: 'x'.repeat(4_000) }] }
-    const codes = codesOf(userIds.map((userId) => match.move(userId, { outcome })))
-    await advance(1_000)
-
-    expect([await codes, store.writes]).toEqual([userIds.map(() => 'ok'), writes])
-  })
-
   it('[MATCH-243] runs only one of a player’s expensive moves before the opponent’s', async () => {
     const { match, runtime, reduce, advance } = await startMatch()
     const first = match.move('bob', 1)

@@ -65,10 +65,10 @@ async function startMatch({ hasRules = true } = {}) {
 
 describe('the pace of writes', () => {
   it.each([
-    ['a match with rules', true, {}, [100, 200]],
-    ['lobby updates', false, { isPaced: true }, [100, 200]],
-    ['other changes', false, {}, [0, 0]],
-  ])('[MATCH-241] after a burst of six is right for %s', async (_title, hasRules, options, expectedMs) => {
+    ['is one per 100 ms in a match with rules', true, {}, [100, 200]],
+    ['is one per 100 ms for lobby updates', false, { isPaced: true }, [100, 200]],
+    ['is not limited for other changes', false, {}, [0, 0]],
+  ])('[MATCH-241] after a burst of six %s', async (_title, hasRules, options, expectedMs) => {
     const { change, writes, advance } = await startMatch({ hasRules })
     for (let count = 0; count < 8; count++) {
       const request = change('ann', options)
@@ -104,9 +104,9 @@ describe('the pace of writes', () => {
 
 describe('the room in the queue', () => {
   it.each([
-    ['a player', 'ann', 5],
-    ['the backend', undefined, 1_000],
-  ])('[MATCH-243] for %s (%s) is %i changes, and others have their own', async (_title, userId, count) => {
+    ['a player', 5, 'ann'],
+    ['the backend', 1_000, undefined],
+  ])('[MATCH-243] for %s is %i changes, and others have their own', async (_title, count, userId) => {
     const { change, advance } = await startMatch()
     const requests = [...times(count + 1, () => change(userId, UNADMITTED)), change('bob', UNADMITTED)]
     await advance(0)
@@ -321,13 +321,20 @@ describe('a timer', () => {
     expect(writes[0]?.deadline.remainingMs()).toBeGreaterThan(59_000)
   })
 
-  it('is not retried after a conflict if the server has lost the store meanwhile', async () => {
-    const { faults, writes, store, runtime, advance } = await setTimer()
-    store.respond = () => runtime.sleep(10_000).then(() => false)
-    await advance(2_000)
+  it('waits for a slow read, but not once the server has lost the store', async () => {
+    const { faults, store, advance } = await setTimer()
+    const read = jest.fn<MatchStore['read']>(never)
+    // The conflict makes the timer read the match.
+    store.respond = async () => {
+      faults.store.read = read
+      return false
+    }
+    const isCanceled = () => read.mock.calls.find(([, , , { priority }]) => priority === 'high')?.[3].expired
+    await advance(10_000)
+    expect(isCanceled()).toBe(false)
 
     faults.store.check = () => Promise.reject(new StoreUnavailableError('no connection'))
-    await advance(11_000)
-    expect(writes).toHaveLength(1)
+    await advance(5_000)
+    expect(isCanceled()).toBe(true)
   })
 })
