@@ -32,7 +32,7 @@ export class SlowServer {
   readonly #server = new SimProcess('localhost', this.#scheduler)
   readonly #clients = new SimProcess('clients', this.#scheduler)
   readonly #network: SimNetwork
-  #blockedMs = 0
+  #longTurnMs = 0
   #connectedSockets = 0
 
   constructor(queues: Queues) {
@@ -48,11 +48,11 @@ export class SlowServer {
       simProcess: this.#server,
       clock: new SimClock(scheduler),
     })
-    const idleMs = () => scheduler.nowMs - this.#blockedMs
+    const idleMs = () => scheduler.nowMs - this.#longTurnMs
     const { app } = matchServer(
       'protected',
       { queues },
-      { runtime, idleMs, blockedMs: () => this.#blockedMs },
+      { runtime, idleMs, longTurnMs: () => this.#longTurnMs },
     )
     this.#network.listen(this.url, this.#server, serveInMemory(app))
     this.#runTurn()
@@ -82,7 +82,7 @@ export class SlowServer {
     const { loopTurnMs } = this
     if (loopTurnMs > 0) this.#server.pause()
     this.#scheduler.after(loopTurnMs || STEP_MS, () => {
-      this.#blockedMs += loopTurnMs
+      this.#longTurnMs += loopTurnMs
       this.#server.resume()
       this.#scheduler.after(0, () => this.#runTurn())
     })

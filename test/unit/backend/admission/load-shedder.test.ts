@@ -103,7 +103,7 @@ describe('a move', () => {
     const outcomes: string[] = []
     const move = (skipsBacklog: boolean, isDisconnected = false) =>
       void server.shedder
-        .admitMove({} as RequestLocals, () => isDisconnected, { skipsBacklog })
+        .admitMove(() => isDisconnected, { skipsBacklog })
         .then(
           () => outcomes.push('admitted'),
           ({ code }) => outcomes.push(code),
@@ -285,8 +285,7 @@ describe('a low-priority request', () => {
   it('starts with at most 15 others in one turn', async () => {
     const { shedder, advance } = createServer()
     let admitted = 0
-    for (let count = 0; count < 40; count++)
-      void shedder.admitWhenIdle({} as RequestLocals).then(() => (admitted += 1))
+    for (let count = 0; count < 40; count++) void shedder.admitWhenIdle().then(() => (admitted += 1))
 
     await advance(1)
     expect(admitted).toBe(16)
@@ -294,7 +293,7 @@ describe('a low-priority request', () => {
 
   it('is shed at once if its queue is full', async () => {
     const { shedder, advance, get } = createServer()
-    for (let count = 0; count < MAX_QUEUE_LENGTH; count++) void shedder.admitWhenIdle({} as RequestLocals)
+    for (let count = 0; count < MAX_QUEUE_LENGTH; count++) void shedder.admitWhenIdle()
 
     expect(await Promise.race([get('/low'), advance(0)])).toMatchObject(OVERLOADED)
   })

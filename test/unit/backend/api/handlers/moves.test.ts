@@ -92,7 +92,7 @@ describe("a player's moves", () => {
     await send('bob', {}, OPERATOR)
 
     for (const { admit } of calls) await admit?.()
-    expect(admitMove.mock.calls.map(([, , { skipsBacklog }]) => skipsBacklog)).toEqual([true, false, true])
+    expect(admitMove.mock.calls.map(([, { skipsBacklog }]) => skipsBacklog)).toEqual([true, false, true])
   })
 })
 

@@ -61,7 +61,7 @@ describe("the queue's debt", () => {
 
     const holdsBackAt = (nowMs: number) => {
       clock.nowMs = nowMs
-      return budget.isOverloaded
+      return budget.hasThrottledLightCaller
     }
     expect([holdsBackAt(2_999), holdsBackAt(3_000)]).toEqual([true, false])
   })
