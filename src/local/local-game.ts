@@ -161,7 +161,7 @@ export class LocalGame<Game extends GameTypes = GameTypes> {
     this.#stop.signal.throwIfAborted()
   }
 
-  /** The clock stands still while the page is hidden, so that nobody loses a turn to a phone call. */
+  /** The clock stands still while the page is hidden, so that a player does not lose a turn to a phone call. */
   #followPage(): void {
     const { signal } = this.#stop
     const followVisibility = () => this.#setPaused(document.hidden)

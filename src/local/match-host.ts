@@ -22,10 +22,7 @@ interface MatchHostDeps {
   save(row: Match, nowMs: number): void
 }
 
-/**
- * Does for one match in a page what `LocalMatch` does on a server: it commits changes, fires the timer and
- * runs the task.
- */
+/** Does in a page what `LocalMatch` does on a server: it commits changes, fires the timer and runs the task. */
 export class MatchHost {
   readonly engine: ReturnType<typeof createEngine>
   readonly #deps: MatchHostDeps

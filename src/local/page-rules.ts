@@ -4,9 +4,8 @@ import type { Rules } from '../backend/matches/rules/rules.ts'
 import { parseWithEscapedKeys } from '../base/exact-json.ts'
 
 /**
- * Runs the rules without the server's sandbox.
- * During each call, the page's own `Math.random` and `Date` are replaced with the match's.
- * A call has no time limit, and reports no CPU time, so that the engine does not throttle a slow phone.
+ * Runs the rules without the server's sandbox. During each call, the page's own `Math.random` and `Date` are replaced
+ * with the match's. A call has no time limit, and reports no CPU time, so that the engine does not throttle a phone.
  */
 export function pageRules(rules: Rules): RulesModule {
   const run: RulesRunner['run'] = (_matchId, call) => {

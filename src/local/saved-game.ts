@@ -39,8 +39,7 @@ export function parseGame(json: string): SavedGame {
 /**
  * A studio renames `state.cells` to `state.board`, and a player returns with last week's save. The new rules would
  * misread it, and their first move would overwrite it. A hash of the code cannot detect this, because it changes with
- * every build.
- * Instead, we compare the fields that the rules start a match with, unless the studio numbers its versions.
+ * every build. Instead, we compare the fields that the rules start a match with, unless the studio sets `rulesVersion`.
  */
 export function checkSameRules(
   saved: SavedGame,
