@@ -1,71 +1,28 @@
-import { mock } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
-import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
-import type { RulesContext, RulesEvent, RulesOutcome } from '#src/backend/matches/rules/rules.ts'
+import { describe, expect, it, jest } from '@jest/globals'
+import type { RulesContext } from '#src/backend/matches/rules/rules.ts'
+import { GamemeshError } from '#src/client/errors.ts'
 import { LocalGame, type LocalOptions } from '#src/local/index.ts'
-import { enableMockTimers } from '#support/mock-timers.ts'
+import { parseGame, serializeGame } from '#src/local/saved-game.ts'
 import * as sizedRules from '#support/sized-rules.ts'
+import {
+  advance,
+  fillStorage,
+  items,
+  onError,
+  open,
+  rules,
+  SAVE_KEY,
+  storage,
+  useLocalGames,
+  withCode,
+} from './local-games.ts'
 
-const SAVE_KEY = 'gamemesh-save:test'
+useLocalGames()
 
-type State = { context: unknown; events: unknown[] }
-
-/** A move is a part of the outcome, so each test decides what the rules do. */
-const rules = {
-  reduce(state: State | null, event: RulesEvent, context: RulesContext): RulesOutcome<State> {
-    if (!state) return { state: { context, events: [] }, timerAtMs: context.nowMs + 30_000 }
-
-    state.events.push(event.type === 'answer' ? event.answer : event.type)
-    return { state, ...(event.type === 'move' && Object(event.move)) }
-  },
-  view: (state: State) => state,
-}
-
-let items: Map<string, string>
-let games: LocalGame[]
-const onError = jest.fn()
-const storage = {
-  getItem: (key: string) => items.get(key),
-  setItem: (key: string, value: string) => items.set(key, value),
-}
-
-beforeEach(() => {
-  items = new Map()
-  games = []
-  onError.mockClear()
-  enableMockTimers({ apis: ['setTimeout', 'Date'], now: Date.UTC(2030, 0, 1) })
-  jest.spyOn(performance, 'now').mockImplementation(() => Date.now())
-  jest.spyOn(console, 'error').mockImplementation(() => {})
+/** Returns rules that only choose the initial state. */
+const startingWith = (initial: (context: RulesContext) => unknown) => ({
+  reduce: (state: unknown, _event: unknown, context: RulesContext) => ({ state: state ?? initial(context) }),
 })
-
-afterEach(async () => {
-  for (const game of games) game.stop()
-  await setImmediate()
-  jest.restoreAllMocks()
-  mock.timers.reset()
-})
-
-function open(options: Partial<LocalOptions<typeof rules>> = {}, module: object = {}) {
-  const game = new LocalGame(
-    { ...rules, ...module },
-    { players: ['ann', 'bob'], storageKey: 'test', storage, onError, ...options },
-  )
-  games.push(game)
-  return { game, ann: game.seat('ann') }
-}
-
-async function advance(ms: number): Promise<void> {
-  mock.timers.tick(ms)
-  await setImmediate()
-}
-
-const withCode = (code: string) => expect.objectContaining({ code })
-
-function fillStorage() {
-  return jest.spyOn(storage, 'setItem').mockImplementation(() => {
-    throw new DOMException('', 'QuotaExceededError')
-  })
-}
 
 describe('a local game', () => {
   it("[LOCAL-1850] fills the queue's teams in turn, and expires after its max_minutes", async () => {
@@ -92,9 +49,45 @@ describe('a local game', () => {
     ['at least 3 players', { queue: { min_players: 3 } }],
     ['profile must be at most 256 bytes', { players: [{ userId: 'ann', profile: 'x'.repeat(300) }] }],
     ['storageKey outside a page', { storage: undefined }],
+    ['storageKey must be a string', { storageKey: 1 as never }],
+    ['synchronous getItem', { storage: { ...storage, getItem: async () => null } as never }],
+    ['players must list', { players: 'ann' as never }],
+    ['each have their own user ID', { players: [{ userId: 1 as never }] }],
+    ['queue must be an object', { queue: 'duel' as never }],
+    ['max_minutes must be a positive number', { queue: { max_minutes: 0 } }],
+    ['max_minutes must be', { queue: { max_minutes: Infinity } }],
+    ['fit into', { players: [{ userId: 'ann', team: -1 }] }],
+    ['fit into the queue', { players: [{ userId: 'ann', team: 0.5 }] }],
+    ['2 teams', { players: [{ userId: 'ann', team: 2 }], queue: { teams: 2 } }],
   ])('[LOCAL-1850] rejects options with "%s"', (message, options) => {
     expect(() => open(options)).toThrow(message)
+    expect(() => open(options)).toThrow(GamemeshError)
     expect(items.size).toBe(0)
+  })
+
+  it('[LOCAL-1850] rejects incomplete rules, missing options and the seat of a stranger', () => {
+    expect(() => open({}, { reduce: undefined })).toThrow('exports reduce and view')
+    expect(() => open({}, { view: undefined })).toThrow('exports reduce and view')
+    expect(() => new LocalGame(rules, undefined as never)).toThrow('options must be an object')
+    expect(() => open().game.seat('eve')).toThrow('one of the players')
+  })
+
+  it('[LOCAL-1850] is asynchronous only if its queue is', () => {
+    expect(open().ann.isAsync).toBe(false)
+    expect(open({ queue: { async: true }, resume: false }).ann.isAsync).toBe(true)
+  })
+
+  it('[LOCAL-1881] repeats its random numbers only with a seed, and not in a rematch', async () => {
+    const dice = {
+      reduce: (state: unknown) => (state ? { state, result: 'done' } : { state: Math.random() }),
+    }
+    const roll = (seed?: number) => open({ seed, resume: false }, dice).ann
+    expect(roll(1).state).toBe(roll(1).state)
+    expect(roll().state).not.toBe(roll().state)
+
+    const ann = roll(1)
+    await ann.move({})
+    expect((await ann.rematch()).state).not.toBe(ann.state)
   })
 
   it('shows a move as pending before it applies the move', async () => {
@@ -115,6 +108,66 @@ describe('a local game', () => {
     await game.seat('bob').move({})
     expect(ann.state?.events).toEqual([])
     expect(game.seat('ann').state?.events).toEqual(['move'])
+  })
+
+  it('keeps the new seat when the seat of the previous match is closed', () => {
+    const { game, ann } = open()
+    game.restart()
+    const next = game.seat('ann')
+    ann.close()
+    expect(game.seat('ann')).toBe(next)
+  })
+
+  it('cancels its task, and rejects moves and a restart, once it is stopped', async () => {
+    const onTask = jest.fn((_task: { signal: AbortSignal }) => new Promise(() => {}))
+    const { game, ann } = open({ onTask })
+    await ann.move({ task: 1 })
+    await advance(1)
+    game.stop()
+    const saved = items.get(SAVE_KEY)
+
+    expect(onTask.mock.calls[0]?.[0].signal.aborted).toBe(true)
+    await expect(ann.move({})).rejects.toEqual(withCode('session_ended'))
+    expect(() => game.restart()).toThrow(withCode('session_ended'))
+    expect(items.get(SAVE_KEY)).toBe(saved)
+  })
+
+  it('[LOCAL-1854] does not start a rematch over when the second player requests it', async () => {
+    const { game, ann } = open()
+    const bob = game.seat('bob')
+    await ann.move({ result: 'draw' })
+    await (await ann.rematch()).move({})
+    expect((await bob.rematch()).state?.events).toEqual(['move'])
+  })
+
+  it('[LOCAL-1854] starts a rematch without a player who has left only if min_players allows it', async () => {
+    const rematchWithoutCy = async (queue: LocalOptions['queue']) => {
+      const { game, ann } = open({ players: ['ann', 'bob', 'cy'], queue, resume: false })
+      await game.seat('cy').leave()
+      await ann.move({ result: 'draw' })
+      return ann.rematch()
+    }
+    expect((await rematchWithoutCy({ min_players: 2 })).teams.flat()).toEqual(['ann', 'bob'])
+    await expect(rematchWithoutCy({})).rejects.toEqual(withCode('not_enough_players'))
+  })
+
+  it("[LOCAL-1854] does not count the previous match's moves toward the rate limit", async () => {
+    const { ann } = open()
+    for (let count = 1; count < 5; count++) await ann.move({})
+    await ann.move({ result: 'draw' })
+
+    const next = await ann.rematch()
+    void next.move({}).catch(() => {})
+    await advance(1)
+    expect(next.state?.events).toEqual(['move'])
+  })
+
+  it("[LOCAL-1854] does not let the old match's timer replace the save after a restart", async () => {
+    const { game } = open()
+    await advance(20_000)
+    game.restart()
+    await advance(20_000)
+    expect(open().ann.id).toBe(game.seat('ann').id)
   })
 
   it('[LOCAL-1854] starts one rematch for all seats, and saves it', async () => {
@@ -209,6 +262,56 @@ describe('a saved game', () => {
     expect(items).toEqual(before)
   })
 
+  const randomField = startingWith(() => ({ [Math.random()]: 1 }))
+  const datedField = startingWith(({ nowMs }) => ({ [nowMs]: 1 }))
+
+  it.each<[string, object, object]>([
+    ['depend on a random number', randomField, randomField],
+    ['depend on the date', datedField, datedField],
+    ['are in another order', startingWith(() => ({ a: 1, b: 2 })), startingWith(() => ({ b: 2, a: 1 }))],
+  ])('[LOCAL-1851] is resumed if the fields of its initial state %s', async (_name, before, after) => {
+    const { ann } = open({}, before)
+    await advance(1_000)
+    expect(open({}, after).ann.id).toBe(ann.id)
+  })
+
+  it.each<[string, object, object]>([
+    [
+      'need the settings, and have other fields',
+      startingWith(({ settings }) => ({ cells: (settings as number[]).length })),
+      startingWith(({ settings }) => ({ board: (settings as number[]).length })),
+    ],
+    ['no longer start the match', startingWith(() => null), { reduce: () => JSON.parse('a bug') }],
+  ])('[LOCAL-1852] is not resumed by rules that %s', (_name, before, after) => {
+    open({ settings: [3, 3] }, before)
+    expect(() => open({}, after)).toThrow(withCode('save_incompatible'))
+  })
+
+  it('[LOCAL-1852] of another queue names that queue as the cause', () => {
+    open({ queue: { name: 'duel' } })
+    expect(() => open()).toThrow(expect.objectContaining({ cause: expect.stringContaining('"duel"') }))
+  })
+
+  it('[LOCAL-1852] is not resumed if a newer version has given the match an unknown status', () => {
+    open().game.stop()
+    const game = parseGame(String(items.get(SAVE_KEY)))
+    items.set(SAVE_KEY, serializeGame({ ...game, row: { ...game.row, status: 'adjourned' as never } }))
+    expect(() => open()).toThrow(withCode('save_incompatible'))
+  })
+
+  it('[LOCAL-1851] is resumed although the rules have no view for a player who has left', async () => {
+    await open().game.seat('bob').leave()
+    const view = (state: unknown, userId: string) => (userId === 'ann' ? state : undefined)
+    expect(open({}, { view }).ann.left).toEqual(['bob'])
+  })
+
+  it('[LOCAL-1851] is written once for each move, and not when it is resumed', async () => {
+    open().game.stop()
+    const setItem = jest.spyOn(storage, 'setItem')
+    await open().ann.move({})
+    expect(setItem.mock.calls.filter(([key]) => key === SAVE_KEY)).toHaveLength(1)
+  })
+
   it('[LOCAL-1851] is resumed by rules with other fields if they keep the rulesVersion', async () => {
     await open().ann.move({})
     expect(open({ rulesVersion: 1 }, { reduce: () => ({ state: { board: [] } }) }).ann.state?.events).toEqual(
@@ -228,12 +331,38 @@ describe('a saved game', () => {
       await advance(60_000)
       expect(onError.mock.calls).toEqual([[withCode('save_failed')]])
       expect(full).toHaveBeenCalledTimes(1)
+      expect(console.error).not.toHaveBeenCalled()
       expect(ann.state?.events).toEqual(['move'])
 
       full.mockRestore()
       expect(open().ann.state?.events).toEqual(['move'])
     },
   )
+
+  it('[LOCAL-1852] reports a failed save after the last change event', async () => {
+    const calls: string[] = []
+    const { ann } = open({ onError: () => calls.push('error') })
+    ann.on('change', () => calls.push('change'))
+    fillStorage()
+
+    await ann.move({}).catch(() => {})
+    await advance(1)
+    expect(calls.slice(-2)).toEqual(['change', 'error'])
+  })
+
+  it('[LOCAL-1884] logs once that the storage is blocked if the game has no onError', async () => {
+    const { game } = open({ onError: undefined })
+    const log = jest.spyOn(console, 'error')
+    jest.spyOn(storage, 'setItem').mockImplementation(() => {
+      throw new DOMException('', 'SecurityError')
+    })
+
+    game.stop()
+    await advance(1)
+    expect(log.mock.calls).toEqual([
+      [expect.stringContaining('the storage is blocked'), { code: 'save_failed' }],
+    ])
+  })
 
   it('[LOCAL-1853] cannot be changed by the tab that had it before', async () => {
     const first = open()
