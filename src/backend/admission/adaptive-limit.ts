@@ -13,7 +13,7 @@ const LATE_MARGIN_MS = 100
  */
 const MIN_IDLE_MS = 25
 /**
- * A busy server can be waiting for the store too.
+ * A saturated server can be waiting for the store too.
  * A call that is this late never raises the limit above its initial value.
  */
 const MAX_CPU_DELAY_MS = 400

@@ -36,12 +36,12 @@ export class Newcomers {
   /**
    * Throws `overloaded` while moves are waiting. Use it for a read that no running match needs. Operators are exempt.
    */
-  checkCapacity(locals: RequestLocals): void {
+  checkRead(locals: RequestLocals): void {
     if (this.#isFull && locals.caller.kind !== 'operator') throw NO_CAPACITY
   }
 
-  /** Like `checkCapacity`, but lets in a player who is in a queue, lobby or live match, such as after a page reload. */
-  async checkCapacityFor(userId: string, locals: RequestLocals): Promise<void> {
+  /** Like `checkRead`, but lets in a player who is in a queue, lobby or live match, such as after a page reload. */
+  async checkPlayer(userId: string, locals: RequestLocals): Promise<void> {
     if (this.#isFull && !(await this.#isReturning(userId, locals.context))) throw NO_CAPACITY
   }
 

@@ -80,4 +80,4 @@ export class RulesThrottledError extends MatchRejectedError {
 }
 
 /** The event was throttled for the server's load, and not for the time that its sender has used. */
-export class RulesBusyError extends RulesThrottledError {}
+export class RulesOverloadedError extends RulesThrottledError {}

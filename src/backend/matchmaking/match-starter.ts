@@ -149,7 +149,7 @@ export class MatchStarter {
         return rejectMatch(draft, { userIds: error.userIds, reason: error.message })
       if (!(error instanceof MatchRejectedError)) throw error
 
-      // Busy rules count too, because this match's own tickets may be using up their time.
+      // Throttled rules count too, because this match's own tickets may be using up their time.
       failedStarts.failed(draft)
       return voidMatch(draft)
     }

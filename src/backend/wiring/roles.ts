@@ -104,8 +104,8 @@ function composeRegional(
   }
   return {
     starts: {
-      async start(request, forwarded, context, checkLoad) {
-        await checkLoad()
+      async start(request, forwarded, context, checkNewcomer) {
+        await checkNewcomer()
         return { kind: 'session', result: await regionCapacity.start(request, forwarded, context) }
       },
     },

@@ -46,7 +46,7 @@ export interface Middleware extends Auth {
   /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler
   /** While moves are waiting, rejects the requests that would add players or are not urgent. Call it in the handler. */
-  readonly newcomers: Pick<Newcomers, 'checkCapacity' | 'checkCapacityFor'>
+  readonly newcomers: Pick<Newcomers, 'checkRead' | 'checkPlayer'>
   /** Counts expensive work against a player's rate limit. `allow` has already counted one unit for the request. */
   readonly charge: (caller: Caller, units: number) => void
 }

@@ -81,7 +81,7 @@ export function matchesRouter(
         const { caller, context } = res.locals
         const userId = (res.locals.userId = validate(playerParams, req.params).player_id)
         checkUser(caller, userId)
-        middleware.newcomers.checkCapacity(res.locals)
+        middleware.newcomers.checkRead(res.locals)
         middleware.charge(caller, LIST_COST)
         // After a failover, every player fetches their list at once, just when the live matches are resuming.
         res.locals.priority = 'low'

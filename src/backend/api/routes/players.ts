@@ -40,7 +40,7 @@ export function playersRouter(
     .route('/game/players')
     .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const { limit } = validate(bestPlayersQuery, req.query)
-      newcomers.checkCapacity(res.locals)
+      newcomers.checkRead(res.locals)
       const best = await players.cachedBest(limit, res.locals.context)
       // The ranking is cached, so no store call has checked the budget. Strangers' metadata decides its size, so it
       // uses the spectators' budget, and cannot keep the guests at an address from reading their matches.

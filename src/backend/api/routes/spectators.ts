@@ -42,7 +42,7 @@ export function spectatorsRouter({
     .route('/game/matches/:match_id/public')
     .get(logQuietly, allowSpectator, noQuery, loadShedder.lowPriorityMiddleware, async (req, res) => {
       const matchId = (res.locals.matchId = validate(matchParams, req.params).match_id)
-      newcomers.checkCapacity(res.locals)
+      newcomers.checkRead(res.locals)
       // An account has one byte budget, whether it plays or watches.
       const budget = (res.locals.budget = rateLimiter.openBudget(res.locals.caller, { isSpectating: true }))
       try {

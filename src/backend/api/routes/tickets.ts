@@ -54,7 +54,7 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
       let body = validate(ticketRequest, parseJsonObject(req.body, parseJson))
-      await newcomers.checkCapacityFor(userId, res.locals)
+      await newcomers.checkPlayer(userId, res.locals)
       const isFromBackend = actsForAnyUser(caller) || undefined
       let isProfileLocked = body.profile === undefined ? undefined : isFromBackend
 

@@ -35,7 +35,7 @@ export function tooManyQueued(): MatchLimitError {
   )
 }
 
-/** Waits before a move or a timer tries an overloaded store, or busy rules, again. */
+/** Waits before a move or a timer tries an overloaded store or overloaded rules again. */
 export function waitOutOverload(runtime: Runtime, deadline: Deadline): Promise<void> {
   const delayMs = between(runtime.random('matches'), OVERLOAD_RETRY_MS.min, OVERLOAD_RETRY_MS.max)
   deadline.queuedMs += delayMs

@@ -30,8 +30,8 @@ export type DispatchResult =
   /** A regional server's response, which the main server relays unchanged. */
   | { readonly kind: 'relayed'; readonly response: RegionResponse }
 
-/** Rejects if this server is too busy to host the session. */
-type CheckLoad = () => Promise<void>
+/** Rejects if this server is rejecting newcomers, and the player is one. */
+type CheckNewcomer = () => Promise<void>
 
 interface StartDispatcherDeps {
   readonly placer: Placer
@@ -61,16 +61,16 @@ export class StartDispatcher {
    * Forwards a new request to a region. A request that was already forwarded is handled locally, which prevents a
    * forwarding loop if a region is registered with the main server's own address.
    *
-   * `checkLoad` runs only before a local start, so that a saturated main server still sends players to idle regions.
+   * `checkNewcomer` runs only before a local start, so that a saturated main server still sends players to idle regions.
    */
   async start(
     request: PlacedStartRequest,
     forwarded: boolean,
     context: RequestContext,
-    checkLoad: CheckLoad,
+    checkNewcomer: CheckNewcomer,
   ): Promise<DispatchResult> {
-    if (!forwarded) return this.#placeAndStart(request, context, checkLoad)
-    await checkLoad()
+    if (!forwarded) return this.#placeAndStart(request, context, checkNewcomer)
+    await checkNewcomer()
     return this.#runForwarded(request, context)
   }
 
@@ -85,7 +85,7 @@ export class StartDispatcher {
   async #placeAndStart(
     request: PlacedStartRequest,
     context: RequestContext,
-    checkLoad: CheckLoad,
+    checkNewcomer: CheckNewcomer,
   ): Promise<DispatchResult> {
     const { placer, breakers, local, acceptsSessions } = this.#deps
     const lastRegion = await placer.findLastRegion(request.userId, context)
@@ -114,7 +114,7 @@ export class StartDispatcher {
       context.deadline.throwIfExpired('placing the session')
       // Try locally even if all regions are full, because resuming an existing session needs no capacity.
       if (acceptsSessions || hasFullRegion || fullRegions.length > 0) {
-        await checkLoad()
+        await checkNewcomer()
         const mayRepeat = request.mayRepeat || attempts > 0
         const start = { ...request, mayRepeat, existingOnly: !acceptsSessions }
         return { kind: 'session', result: await local.start(start, context) }

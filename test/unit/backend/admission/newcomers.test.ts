@@ -136,7 +136,7 @@ it.each([
 ])('[LOAD-1742] a ticket that %s decides whether a player gets in', async (_title, tickets, getsIn) => {
   const newcomers = new Newcomers({ load: { isSaturated: true }, movesInFlight: { isBehind: true }, tickets })
   const locals = { context: {} } as RequestLocals
-  const error = await newcomers.checkCapacityFor('alice', locals).catch((caught: unknown) => caught)
+  const error = await newcomers.checkPlayer('alice', locals).catch((caught: unknown) => caught)
   const rejection = [expect.objectContaining({ code: 'overloaded' }), true]
   expect([error, locals.wasShed]).toEqual(getsIn ? [undefined, undefined] : rejection)
 })

@@ -1,6 +1,6 @@
 // Tests when a match's queue starts a round, and which deadline, priority and budget the round's store calls get.
 import { describe, expect, it, jest } from '@jest/globals'
-import { RulesBusyError } from '#src/backend/matches/errors.ts'
+import { RulesOverloadedError } from '#src/backend/matches/errors.ts'
 import type { Match } from '#src/backend/matches/match.ts'
 import type { MatchStore } from '#src/backend/matches/ports.ts'
 import type { MatchChange } from '#src/backend/matches/writes/queued-request.ts'
@@ -252,7 +252,7 @@ describe("a player's only move in flight", () => {
   it('[LOAD-2303] tries busy rules again at most four times per second', async () => {
     const { change, advance } = await startMatch()
     const decide = jest.fn((): Match => {
-      throw new RulesBusyError()
+      throw new RulesOverloadedError()
     })
     const request = change('ann', { priority: 'move', decide })
     await advance(4_000)

@@ -102,11 +102,11 @@ function createDispatcher(
       mayRepeat: false,
       forwardedBody: {},
     }) as const
-  const checkLoad = async () => {
+  const checkNewcomer = async () => {
     if (isSaturated) throw new RequestRejectedError('overloaded', 'Nothing was changed.')
   }
-  const start = (context = requestContext(runtime)) => dispatcher.start(request(), false, context, checkLoad)
-  const startForwarded = () => dispatcher.start(request(), true, requestContext(runtime), checkLoad)
+  const start = (context = requestContext(runtime)) => dispatcher.start(request(), false, context, checkNewcomer)
+  const startForwarded = () => dispatcher.start(request(), true, requestContext(runtime), checkNewcomer)
   const explain = () => placer.explain(request(), requestContext(runtime))
   const requestedRegions = () => requests.map(({ region }) => region)
   return { start, startForwarded, explain, requests, runtime, advance, store, requestedRegions }
