@@ -1,8 +1,8 @@
 type Problem = Readonly<Record<string, unknown>> & { readonly request_id?: string; readonly limit?: string }
 
 /**
- * Thrown when an argument is invalid, the server rejects a request, or no server responds in time. The `code`
- * property is stable, so you can branch on it.
+ * Thrown when an argument is invalid, the server rejects a request, or no server responds in time. The `code` property
+ * is stable, so you can branch on it.
  */
 export class GamemeshError extends Error {
   /**

@@ -13,8 +13,8 @@ const LATE_MARGIN_MS = 100
  */
 const MIN_IDLE_MS = 25
 /**
- * A saturated server can be waiting for the store too.
- * A call that is this late never raises the limit above its initial value.
+ * A saturated server can be waiting for the store too. A call that is this late never raises the limit above its
+ * initial value.
  */
 const MAX_CPU_DELAY_MS = 400
 /**
@@ -85,8 +85,7 @@ export class AdaptiveLimit {
     this.#latencies.set(operation, known)
     const sampleMs = Math.min(latencyMs, lateAfterMs)
     known.averageMs += AVERAGE_WEIGHT * (sampleMs - known.averageMs)
-    // The baseline rises only at the minimum concurrency.
-    // Otherwise, a growing queue would be mistaken for network latency.
+    // The baseline rises only at the minimum concurrency, or a growing queue would be mistaken for latency.
     if (inFlight > MIN_LIMIT) known.baselineMs = Math.min(known.baselineMs, known.averageMs)
     else {
       known.baselineMs += BASELINE_WEIGHT * (sampleMs - known.baselineMs)

@@ -229,8 +229,8 @@ export class LoadShedder {
     if (this.#downloadQueue.length === 0) return
 
     const nowMs = this.#deps.runtime.monotonicNowMs()
-    // A download that waits for a slow client costs no time, and must not keep the others from starting. Node
-    // reports no need to drain once a response has ended, even if the client never reads its last bytes.
+    // A download that waits for a slow client costs no time, and must not keep the others from starting. Node reports
+    // no need to drain once a response has ended, even if the client never reads its last bytes.
     const sending = this.#downloads.values().filter((res) => !res.writableNeedDrain && !res.writableEnded)
     let room = isUnderLoad ? MAX_DOWNLOADS_UNDER_LOAD - sending.toArray().length : Infinity
 

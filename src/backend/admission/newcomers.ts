@@ -33,9 +33,7 @@ export class Newcomers {
     this.#deps = deps
   }
 
-  /**
-   * Throws `overloaded` while moves are waiting. Use it for a read that no running match needs. Operators are exempt.
-   */
+  /** Throws `overloaded` while moves are waiting. Use it for reads that no match needs. Operators are exempt. */
   checkRead(locals: RequestLocals): void {
     if (this.#isFull && locals.caller.kind !== 'operator') throw NO_CAPACITY
   }

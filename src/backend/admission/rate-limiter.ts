@@ -48,9 +48,8 @@ export const MAX_SOCKETS = 1_000
 export const MAX_SOCKET_SHARE = 1 / 4
 
 /**
- * A first view is the match that a new socket starts with, or one that it opens. This many are free, so a used-up byte
- * budget does not prevent a reconnect. Further ones are not, or a player could read a match 50 times per second by
- * reconnecting.
+ * A first view is the match that a new socket starts with, or one that it opens. A few are free, so a used-up byte
+ * budget does not prevent a reconnect. If all were, a player could read a match 50 times per second by reconnecting.
  */
 export const FREE_FIRST_VIEWS = { burstUnits: 3, msPerUnit: 5_000 }
 

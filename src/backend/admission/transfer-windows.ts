@@ -1,7 +1,7 @@
 // A byte budget allows a burst of 32 MiB, which takes almost three seconds on a link of 100 Mbit/s. If the server
 // requested it all at once, it would queue up on the link, where a move cannot overtake it. Each account or address
-// therefore has a window, as in TCP: only a fixed number of bytes of its calls are in flight, and the others wait
-// here. A nearby store empties the window within milliseconds, so only a slow link makes the burst's sender wait.
+// therefore has a window, as in TCP: only a fixed number of bytes of its calls are in flight, and the others wait here.
+// A nearby store empties the window within milliseconds, so only a slow link makes the burst's sender wait.
 import type { TransferDeadline } from '../../base/byte-budget.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { LimitError } from './admission.ts'

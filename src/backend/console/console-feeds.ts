@@ -29,9 +29,7 @@ const pageMessage = z.object({
   stats: z.boolean().optional(),
 })
 
-/**
- * The connection to the `gamemesh up` supervisor. The supervisor runs the demo's players and kills servers on request.
- */
+/** The connection to the `gamemesh up` supervisor, which runs the demo's players and kills servers on request. */
 export interface Demo {
   readonly state: DemoState
   send(command: DemoCommand): void

@@ -98,8 +98,7 @@ export class Forwarder implements RegionGateway {
       [REQUEST_ID_HEADER]: requestId,
       [DEADLINE_HEADER]: String(Math.ceil(deadline.remainingMs())),
     }
-    // Send the credential only to authenticated servers. An unauthenticated server's URL may belong to an
-    // attacker.
+    // Send the credential only to authenticated servers. An unauthenticated server's URL may belong to an attacker.
     if (isAuthenticated) headers['authorization'] = `Bearer ${this.#credentials.issue('forward', region)}`
     if (request.idempotencyKey === undefined) headers[SESSION_ID_HEADER] = request.sessionId
     else headers[IDEMPOTENCY_KEY_HEADER] = request.idempotencyKey

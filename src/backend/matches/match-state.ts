@@ -42,8 +42,8 @@ export function updateState(match: Match, actor: Actor, update: StateUpdate, now
 }
 
 /**
- * The first request sets the result, and later requests change nothing.
- * A game server succeeds only if the match has its result.
+ * The first request sets the result, and later requests change nothing. A game server succeeds only if the match has
+ * its result.
  */
 export function finishMatch(match: Match, actor: Actor, resultJson: string, nowMs: number): Match {
   checkWriter(match, actor)

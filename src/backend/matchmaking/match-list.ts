@@ -84,9 +84,7 @@ function possiblyOpenIds({ matchId, closed, history }: Ticket): readonly string[
   return matchId === undefined || closed ? openMatchIds : [matchId, ...openMatchIds]
 }
 
-/**
- * Lists the player's turns first, then the other open matches, both by deadline, and then the matches that ended last.
- */
+/** Lists the player's turns first, then the other open matches, both by deadline, and then those that ended last. */
 function sortMatches({ clock }: MatchListDeps, userId: string, matches: readonly Match[]): Match[] {
   const waitRank = (match: Match) => (currentTurn(match)?.includes(userId) ? 0 : 1)
   const deadlineMs = (match: Match) =>
@@ -112,8 +110,8 @@ export function recordSeat(previous: PlayerHistory, match: Match, userId: string
 }
 
 /**
- * Moves the seats that have ended to the other list, and throws if too many remain.
- * `matches` are the rows of `history.openMatchIds`.
+ * Moves the seats that have ended to the other list, and throws if too many remain. `matches` must be the rows of the
+ * matches in `history.openMatchIds`.
  */
 export function makeRoomForSeat(
   history: PlayerHistory,

@@ -45,9 +45,7 @@ const offerChange = z.object({
   isWithdrawn: z.boolean(),
 })
 
-/**
- * Yields the original object, because a claim stores the whole offer, including the fields that the matcher ignores.
- */
+/** Yields the original object, because a claim stores the whole offer, including fields that the matcher ignores. */
 const unchangedOffer = z.custom<OfferChange>((change) => offerChange.safeParse(change).success)
 
 export interface OfferChange {
@@ -95,9 +93,7 @@ export function selectMatcher(
   return ranked.sort((a, b) => (a.hash < b.hash ? -1 : 1))[0]?.member
 }
 
-/**
- * Sends offers in batches to each queue's matcher. Delivery is best effort, because each ticket poll resends its offer.
- */
+/** Sends offers in batches to each queue's matcher. One may be lost, because each ticket poll resends its offer. */
 export class OfferSender {
   readonly #send: (queue: string, json: string) => void
   readonly #throttle: Throttle

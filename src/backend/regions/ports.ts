@@ -41,8 +41,8 @@ export interface RegionResponse {
 export type ForwardResult =
   | { readonly kind: 'responded'; readonly response: RegionResponse }
   /**
-   * `countsAsFailure` is true if the failure counts toward opening the server's circuit breaker.
-   * `mayHaveSucceeded` is true if the region may have created the session despite the failure.
+   * `countsAsFailure` is true if the failure counts toward opening the server's circuit breaker. `mayHaveSucceeded` is
+   * true if the region may have created the session despite the failure.
    */
   | {
       readonly kind: 'failed'

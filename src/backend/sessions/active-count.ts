@@ -6,9 +6,7 @@ const REFRESH_INTERVAL_MS = 10_000
 const COUNT_DEADLINE_MS = 30_000
 /** How long a heartbeat waits for a fresh count. */
 const LATEST_TIMEOUT_MS = 1_000
-/**
- * The delay before an extra refresh. It lets a burst of writes finish and limits how often a full region is recounted.
- */
+/** The delay before an extra refresh. It lets a burst of writes finish, and limits the recounts of a full region. */
 const EXTRA_REFRESH_DELAY_MS = 1_000
 
 /** A region's session count. Both fields are absent if the count is unknown. */

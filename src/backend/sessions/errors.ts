@@ -39,9 +39,7 @@ export class SessionNotFoundError extends OperatingError {
   readonly code = 'session_not_found'
 }
 
-/**
- * This server's session settings differ from the settings saved in the store. `store` is the store's display name.
- */
+/** This server's session settings differ from the settings saved in the store. `store` is the store's display name. */
 export class SettingsMismatchError extends Error {
   override readonly name = 'SettingsMismatchError'
 

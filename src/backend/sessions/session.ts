@@ -77,8 +77,8 @@ export function isRandomSessionId(value: string): boolean {
 export const MAX_USER_ID_LENGTH = 128
 
 /**
- * Validates a user ID. Lone surrogates are rejected because UTF-8 encodes them all as U+FFFD, which could
- * give two users the same stored ID.
+ * Validates a user ID. Lone surrogates are rejected because UTF-8 encodes them all as U+FFFD, which could give two
+ * users the same stored ID.
  */
 export function isUserId(value: string): boolean {
   return value.length > 0 && !exceedsUserIdLength(value) && value.isWellFormed()

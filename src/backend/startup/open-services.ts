@@ -133,10 +133,7 @@ export async function openServices(
   }
 }
 
-/**
- * Imports the OpenTelemetry SDK only if tracing is on, because the SDK adds 10 MB of memory and 0.2 s of
- * startup time.
- */
+/** Imports the OpenTelemetry SDK only if tracing is on, because it adds 10 MB of memory and 0.2 s of startup time. */
 async function openTracer(
   config: ServerConfig,
   lifecycle: Lifecycle,

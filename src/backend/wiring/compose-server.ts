@@ -84,8 +84,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
     },
     async stop() {
       cluster.scoreRouter.stop()
-      // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back
-      // to this server.
+      // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back here.
       await Promise.all([cluster, ...jobs].map((service) => service.stop()))
       await Promise.all(sockets.map((service) => service.stop()))
       // This comes last, so that no player waits for it before reconnecting.

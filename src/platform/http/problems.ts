@@ -38,9 +38,7 @@ const RETRY = 'Nothing was changed; try again.'
 const RETRY_WITH_KEY =
   'Try again. When starting a session, reuse the same Idempotency-Key to avoid creating a duplicate.'
 
-/**
- * The error codes of all servers. `scripts/reference/error-advice.ts` explains each one for docs/reference/errors.md.
- */
+/** The error codes of all servers. `scripts/reference/error-advice.ts` explains each for docs/reference/errors.md. */
 export const PROBLEM_KINDS = {
   invalid_request: { status: 400, title: 'Invalid request' },
   invalid_json: { status: 400, title: 'Invalid JSON' },
@@ -250,9 +248,7 @@ export function isClientError(error: unknown): error is ClientError {
 
 export const MAX_DETAIL_LENGTH = 1024
 
-/**
- * `detail` defaults to the standard detail for `code`. If the code has no standard detail, the code's title is used.
- */
+/** `detail` defaults to the standard detail for `code`. If the code has none, its title is used. */
 export function createProblemDocument(
   code: ProblemCode,
   requestId: string,

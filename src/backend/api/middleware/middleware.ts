@@ -28,9 +28,7 @@ import type { Newcomers } from '../../admission/newcomers.ts'
 export const MAX_BODY_BYTES = 16 * 1024
 /** Large enough for the largest match state, plus the other fields and whitespace. */
 export const MAX_MATCH_BODY_BYTES = MAX_STATE_BYTES + 4 * 1024
-/**
- * Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded.
- */
+/** Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded. */
 export const MAX_URL_LENGTH = 4096
 
 /** Per-route middleware. A route applies the middleware it needs in the order listed here. */
@@ -88,8 +86,7 @@ export function createMiddleware({
     jsonBytes: jsonBytes(bodyOptions),
     matchBytes: jsonBytes({
       maxBytes: MAX_MATCH_BODY_BYTES,
-      // Only a quarter of the bytes count, so that five updates of the largest state per second use half of
-      // the rate limit.
+      // Only a quarter of the bytes count, so five updates of the largest state per second use half the rate limit.
       onRead({ locals }, body) {
         const json = body.toString()
         rateLimiter.charge(locals.caller, parsingCost(body.length / 4), isSlowToParse(json) ? { json } : {})

@@ -312,8 +312,7 @@ function parseLeave(
 
 function toView(match: Match, actor: Actor, viewer: MatchViewer) {
   if (actor.kind === 'player') return memberMatchView(match, actor.userId, viewer)
-  // A replaced game server gets here only by retrying a save.
-  // It must not learn its successor's address, state or result.
+  // A replaced game server gets here only by retrying a save. Its successor's address, state and result are secret.
   if (isSuperseded(match, actor)) return { ...matchSummary(match), result: undefined }
   if (isRevoked(match, actor)) return memberMatchView(match, undefined, viewer)
   if (actor.kind === 'allocated-server') return serverMatchView(match, viewer)

@@ -27,8 +27,8 @@ export interface PlayersRouterDeps {
 }
 
 /**
- * Routes for player scores and metadata. Scores are 64-bit integers, so these routes avoid `JSON.parse`,
- * which would round them.
+ * Routes for player scores and metadata. Scores are 64-bit integers, so these routes avoid `JSON.parse`, which would
+ * round them.
  */
 export function playersRouter(
   { players, scoreWriters, rateLimiter }: PlayersRouterDeps,

@@ -30,7 +30,10 @@ export function startsRouter(
     try {
       const request = parseStart(req, locals, deps.runtime)
       const checkNewcomer = () => newcomers.checkPlayer(request.userId, locals)
-      respond(res, await deps.starts.start(request, locals.isForwarded === true, locals.context, checkNewcomer))
+      respond(
+        res,
+        await deps.starts.start(request, locals.isForwarded === true, locals.context, checkNewcomer),
+      )
     } finally {
       // Only new sessions count, so that page reloads and retries during an outage cannot use up the limit.
       if (res.statusCode !== 201) quota.refund()

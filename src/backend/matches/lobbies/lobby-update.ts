@@ -6,8 +6,8 @@ import { nextVersion } from '../versioned-rows.ts'
 import { checkNotRematch } from './rematch.ts'
 
 /**
- * A member can make this many changes at once, and then one per interval.
- * The limit is in the row, so it holds across servers.
+ * A member can make this many changes at once, and then one per interval. The limit is stored in the row, so it also
+ * holds if the member uses several servers.
  */
 export const UPDATE_BURST = 10
 export const UPDATE_INTERVAL_MS = 1_000

@@ -53,8 +53,8 @@ const FIRST_LOOKBACK_MS = 24 * 3_600_000
 /** After the time is set back, a shard whose cursor is in the future restarts this far in the past. */
 const RESET_LOOKBACK_MS = 3_600_000
 /**
- * How long a reminder waits for a newer server or a fix, if this version cannot handle its match.
- * The match's TTL ends the retries.
+ * How long a reminder waits for a newer server or a fix, if this version cannot handle its match. The match's TTL ends
+ * the retries.
  */
 const POSTPONE_MS = 2 * 60_000
 
@@ -190,10 +190,7 @@ export class ReminderSweep {
     return { due, next: lastOfFullPage ?? (limit > cursor ? limit : cursor) }
   }
 
-  /**
-   * Retries only the checks that fail, so that a slow store gets no repeated work.
-   * Returns false if the server is stopping.
-   */
+  /** Retries only the checks that fail, so that a slow store gets no repeated work. Returns false at shutdown. */
   async #checkAll(shard: string, reminders: readonly string[]): Promise<boolean> {
     const { background } = this.#deps
     const pending = new Map(reminders.map(parseReminder).map((one) => [`${one.matchId} ${one.version}`, one]))

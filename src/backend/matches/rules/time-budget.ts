@@ -11,14 +11,12 @@ export const SLOW_MS = 20
 export const QUEUE_SHARE = 0.25
 export const CALLER_SHARE = 0.05
 const MAX_CALLER_DEBT_MS = 500
-/**
- * A caller is heavy while it exceeds this share. The burst excuses one slow call, such as during a garbage collection.
- */
+/** A caller is heavy while it exceeds this share. The burst excuses one slow call, as in a garbage collection. */
 const HEAVY_SHARE = 0.01
 const HEAVY_BURST_MS = 50
 /**
- * The debt of the queue at which each kind of caller is rejected. The gaps exceed one timeout, so that callers of
- * one kind cannot push the debt to the next kind's limit, however many they are.
+ * The debt of the queue at which each kind of caller is rejected. The gaps exceed one timeout, so that callers of one
+ * kind cannot push the debt to the next kind's limit, however many they are.
  */
 const MAX_DEBT_MS = { timedOut: 10, heavy: TIMEOUT_MS + 50, light: 3 * TIMEOUT_MS + 50 }
 

@@ -39,8 +39,8 @@ export class SpectatorCache {
   }
 
   /**
-   * Calls `chargeRead` if this poll would cause a read.
-   * It can throw to prevent that read, and so can `budget`, which pays for it.
+   * Calls `chargeRead` if this poll would cause a read. It can throw to prevent that read, and so can `budget`, which
+   * pays for it.
    */
   async poll(matchId: string, chargeRead: () => void, budget?: ByteBudget): Promise<SpectatorResponse> {
     const known = this.#matches.get(matchId)

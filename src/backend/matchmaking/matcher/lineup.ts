@@ -32,8 +32,7 @@ export class Lineup {
 
   /**
    * A party cannot be split across teams. A lineup with only one party is therefore unplayable, even if the party has
-   * `minPlayers` members.
-   * The exception is a live queue that lets one player start, because its rules fill the other teams.
+   * `minPlayers` members. The exception is a live queue that lets one player start, since its rules fill the rest.
    */
   get isPlayable(): boolean {
     const { minPlayers, teams, isAsync } = this.#queue
@@ -66,9 +65,7 @@ export class Lineup {
     return teams
   }
 
-  /**
-   * Assigns the groups from largest to smallest, each to the smallest team. Returns undefined if a party does not fit.
-   */
+  /** Assigns the groups from largest to smallest, each to the smallest team. Returns undefined if one does not fit. */
   #spreadEvenly(): Team[] | undefined {
     const length = Math.min(this.#queue.teams, this.groups.length)
     const teams = Array.from({ length }, (): Team => ({ groups: [], players: 0 }))

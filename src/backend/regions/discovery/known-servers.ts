@@ -30,8 +30,8 @@ interface Entry {
 }
 
 /**
- * This server's in-memory view of the cluster.
- * The view is built from heartbeats and the mesh, so it does not need to be saved.
+ * This server's in-memory view of the cluster. The view is built from heartbeats and the mesh, so it does not need to
+ * be saved.
  *
  * Availability is computed on demand with the monotonic clock, so it needs no timer and is not affected by changes to
  * the wall clock.
@@ -141,10 +141,7 @@ export class KnownServers {
       if (state === 'member') this.#putEntry(descriptor, 'registered', node)
   }
 
-  /**
-   * Lists the regional servers sorted by region, instance and address, so that every server sees the same
-   * order.
-   */
+  /** Lists the regional servers sorted by region, instance and address, so that every server sees the same order. */
   list(): RegionInstance[] {
     this.#removeExpired()
     this.#sortedKeys ??= [...this.#entries.keys()].sort()
@@ -199,8 +196,8 @@ export class KnownServers {
   }
 
   /**
-   * Finds the entry with the newest count of an authenticated server's region. All of a region's servers repeat
-   * their leader's count, and a repetition must not appear to be a new count.
+   * Finds the entry with the newest count of an authenticated server's region. All of a region's servers repeat their
+   * leader's count, and a repetition must not appear to be a new count.
    */
   #findNewestCount({ region, isAuthenticated }: ServerDescriptor): Entry | undefined {
     if (!isAuthenticated) return undefined
@@ -230,8 +227,8 @@ export class KnownServers {
   }
 
   /**
-   * If the list is full, evicts the least recently seen unauthenticated server, so that fake registrations
-   * cannot lock out real servers. Returns false if the list is full of authenticated servers.
+   * If the list is full, evicts the least recently seen unauthenticated server, so that fake registrations cannot lock
+   * out real servers. Returns false if the list is full of authenticated servers.
    */
   #makeRoom(): boolean {
     if (this.#entries.size < MAX_KNOWN_SERVERS) return true
@@ -275,8 +272,8 @@ export class KnownServers {
 
 /**
  * Keeps the newer of two session counts, because heartbeats and mesh updates can arrive out of order. A reported count
- * that appears older by more than `MAX_COUNT_DELAY_MS` is accepted anyway, because the sender's clock was probably set
- * back.
+ * that appears older by more than `MAX_COUNT_DELAY_MS` is accepted anyway, since its sender's clock has probably been
+ * set back in the meantime.
  */
 function withNewestCount(
   reportedDescriptor: ServerDescriptor,

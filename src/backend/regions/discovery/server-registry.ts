@@ -29,14 +29,9 @@ const serverDescriptor = z.object({
   version: z.string().exactOptional(),
   /** Identifies one run of the server. Unlike the server's name, it changes with each restart. */
   runId: z.string().exactOptional(),
-  /**
-   * True if this server needs change events from its peers, because its clients subscribe to session updates.
-   */
+  /** True if this server needs change events from its peers, because its clients subscribe to session updates. */
   hasFeeds: z.boolean().exactOptional(),
-  /**
-   * When the server last started or canceled the drain of a region. Peers reread the registry as soon as this
-   * value changes.
-   */
+  /** When the server last started or canceled the drain of a region. Peers reread the registry when this changes. */
   drainedAt: z.number().exactOptional(),
   /** The digest of each queue's definition, by name. Absent if matchmaking is off. */
   queueDigests: z.record(z.string(), z.string()).exactOptional(),
@@ -64,10 +59,7 @@ const storedLease = z.object({
   descriptor: serverDescriptor,
   /** The address of the server's mesh node. */
   meshAddress: z.string(),
-  /**
-   * The time of the last renewal.
-   * Failure detection only checks whether it has changed, so clock skew does not matter there.
-   */
+  /** The time of the last renewal. Failure detection only checks whether it has changed, so it ignores clock skew. */
   renewedAt: z.number(),
   /** The recent outages of the cluster, which pause match clocks. Absent if the server does not know them. */
   outages: outageList.exactOptional(),
@@ -114,10 +106,7 @@ export interface RegistryContent {
 
 /** The list of live servers. It is kept in the shared store, and servers use it to discover each other. */
 export interface ServerRegistry {
-  /**
-   * Creates or renews a server's lease, which expires after `ttlMs`.
-   * Also writes `toLastRenewalRow`, which never expires.
-   */
+  /** Creates or renews a lease, which expires after `ttlMs`. Also writes `toLastRenewalRow`, which never expires. */
   renewLease(server: ServerLease, ttlMs: number): Promise<void>
   read(): Promise<RegistryContent>
   /** Writes a row that never expires. The last write wins, regardless of the writers' clocks. */
@@ -132,9 +121,7 @@ const LEASED = 'leased '
 const REMOVED = 'removed '
 const OUTAGE = 'outage '
 const LAST_RENEWAL = 'last renewal'
-/**
- * The values of a boolean row. Canceling a drain sets the region's row to `no` instead of deleting the row.
- */
+/** The values of a boolean row. Canceling a drain sets the region's row to `no` instead of deleting the row. */
 const YES = 'yes'
 const NO = 'no'
 

@@ -19,8 +19,7 @@ interface RegionCapacityDeps {
 
 /**
  * Enforces a regional server's session limit (REGION_CAPACITY), and rejects new sessions while its region is drained. A
- * main server cannot enforce these rules alone, because other main servers and clients also send requests to the
- * region.
+ * main server cannot enforce these rules alone, because other main servers and clients also call the region.
  *
  * A slot is the capacity for one session. Each time the region's sessions are counted, this server gets a share of the
  * free slots, so a start needs no store query. Each start request in flight uses one slot. So does each session that
@@ -70,9 +69,8 @@ export class RegionCapacity {
   }
 
   /**
-   * Reserves capacity for a session that is about to relocate here, or returns false if the server is full. A
-   * reservation is never released: if the relocation fails or is counted twice, the next session count corrects the
-   * total.
+   * Reserves capacity for a session that is about to relocate here, or returns false if the server is full. It is never
+   * released: if the relocation fails or is counted twice, the next session count corrects the total.
    */
   tryReserve(): boolean {
     const hasFreeSlot = this.#hasFreeSlot()
@@ -98,8 +96,7 @@ export class RegionCapacity {
       .filter((server) => server.region === region && server.isAuthenticated && acceptsSessions(server))
     const listedCapacity = totalCapacity(regionServers)
     if (listedCapacity === undefined) return Infinity
-    // `listedCapacity` excludes this server until it has joined the mesh, so use this server's capacity as a lower
-    // bound.
+    // `listedCapacity` excludes this server until it has joined the mesh, so its own capacity is a lower bound.
     const total = Math.max(listedCapacity, capacity)
     return Math.ceil(((total - activeSessions) * capacity) / total)
   }

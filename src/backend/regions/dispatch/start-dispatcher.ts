@@ -61,7 +61,7 @@ export class StartDispatcher {
    * Forwards a new request to a region. A request that was already forwarded is handled locally, which prevents a
    * forwarding loop if a region is registered with the main server's own address.
    *
-   * `checkNewcomer` runs only before a local start, so that a saturated main server still sends players to idle regions.
+   * `checkNewcomer` runs only before a local start, so a saturated main server still sends players to idle regions.
    */
   async start(
     request: PlacedStartRequest,
@@ -103,8 +103,7 @@ export class StartDispatcher {
       const result = await this.#forwardToServer(target, attempt, context)
       if (result.kind === 'failed' || result.response.status !== 201) undo()
       if (result.kind === 'responded') return { kind: 'relayed', response: result.response }
-      // A "region full" response does not count as an attempt, so that full regions cannot use up
-      // `MAX_FORWARD_ATTEMPTS`.
+      // A "region full" response is no attempt, so that full regions cannot use up `MAX_FORWARD_ATTEMPTS`.
       if (result.reason === 'region_full' && isAuthenticated) fullRegions.push(region)
       else attempts += 1
       mayHaveSucceeded ||= result.mayHaveSucceeded
@@ -175,9 +174,7 @@ export class StartDispatcher {
   }
 }
 
-/**
- * Returns true if the deadline was canceled with time remaining, which means that the client disconnected.
- */
+/** Returns true if the deadline was canceled with time remaining, which means that the client disconnected. */
 function isCanceledByClient({ deadline }: RequestContext): boolean {
   return deadline.expired && deadline.remainingMs() > 0
 }

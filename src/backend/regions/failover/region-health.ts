@@ -75,8 +75,8 @@ export class RegionHealth {
     if (this.storeAvailableSinceMs === Infinity) this.#storeRecoveredAtMs = this.#runtime.monotonicNowMs()
     const localLease = content.servers.find(({ name }) => name === localName)
     this.#snapshot = localLease && { content, localLease, atMs: this.#runtime.monotonicNowMs() }
-    // Reset the outage timers after a gap between reads. The store may have been down, which would have kept
-    // healthy regions from renewing their leases.
+    // Reset the outage timers after a gap between reads. The store may have been down, which would have kept healthy
+    // regions from renewing their leases.
     if (!previous) this.#outageStartsMs.clear()
     this.#updateOutages()
   }
@@ -112,8 +112,8 @@ export class RegionHealth {
 
   /**
    * Returns the availability of each region that has ever had a lease. Drained and removed regions are omitted. The
-   * region names come from the registry, so restarting this server does not hide an outage. The result is empty
-   * while this server cannot reach the store.
+   * region names come from the registry, so restarting this server does not hide an outage. The result is empty while
+   * this server cannot reach the store.
    */
   availabilityByRegion(): ReadonlyMap<string, boolean> {
     const regions = this.#freshSnapshot() ? this.expected : []
@@ -161,8 +161,8 @@ export class RegionHealth {
       const hasRecovered = storedMs > 0 && hasLease(content, region)
       if (hasRecovered || outageMs > storedMs) rows.push(toOutageRow(region, outageMs))
     }
-    // If a removed region comes back online, resume monitoring it and cancel its old drain. The main server also
-    // writes these rows, on behalf of third-party servers.
+    // If a removed region comes back online, resume monitoring it and cancel its old drain. The main server also writes
+    // these rows, on behalf of third-party servers.
     const { role, region: localRegion, draining: isStopping } = localLease.descriptor
     for (const region of content.removedRegions) {
       const isAvailable = this.#servers.hasAvailable(region, hasHadLease(content, region))

@@ -33,10 +33,7 @@ export interface RequestTracer {
   ): Span | undefined
 }
 
-/**
- * The request fields used for logging and tracing. Both Express requests and moves on a socket have
- * these fields.
- */
+/** The request fields used for logging and tracing. Both Express requests and moves on a socket have these fields. */
 export interface RequestHead {
   readonly method: string
   readonly headers: IncomingHttpHeaders
@@ -44,9 +41,7 @@ export interface RequestHead {
   readonly route?: { readonly path: unknown }
 }
 
-/**
- * Initializes `res.locals`. If the client disconnects, the request's deadline is canceled, which stops pending work.
- */
+/** Initializes `res.locals`. If the client disconnects, the deadline is canceled, which stops pending work. */
 export function requestContext(deps: RequestContextDeps): RequestHandler {
   return (req, res, next) => {
     const { socket } = req

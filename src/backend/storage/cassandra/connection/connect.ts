@@ -32,8 +32,8 @@ export interface Connection {
 }
 
 /**
- * Connects to Cassandra, retrying until `waitUntil` aborts or the connect timeout expires. Rejects
- * immediately on a permanent error, such as invalid credentials.
+ * Connects to Cassandra, retrying until `waitUntil` aborts or the connect timeout expires. Rejects immediately on a
+ * permanent error, such as invalid credentials.
  */
 export async function connect(options: CassandraOptions, runtime: Runtime, log: Logger) {
   const { waitUntil, connectTimeoutMs: timeoutMs = DEFAULT_CONNECT_TIMEOUT_MS } = options
@@ -67,8 +67,8 @@ export async function connect(options: CassandraOptions, runtime: Runtime, log: 
 }
 
 /**
- * Connects a second client for the health checks, so that they never wait behind players' data on a slow link.
- * The checks still fail while the first client cannot reach any node.
+ * Connects a second client for the health checks, so that they never wait behind players' data on a slow link. The
+ * checks still fail while the first client cannot reach any node.
  */
 export async function connectWithChecks(options: CassandraOptions, runtime: Runtime, log: Logger) {
   const attempts = [connect(options, runtime, log), connect(options, runtime, silentLogger)] as const
@@ -197,9 +197,7 @@ function newClient(
   return client
 }
 
-/**
- * Stops logging driver events. The driver still emits them after `shutdown` resolves, when the logger may be closed.
- */
+/** Stops logging driver events. The driver emits them even after `shutdown`, when the logger may be closed. */
 function removeLogListeners(client: cassandra.Client): void {
   for (const event of LOGGED_EVENTS) client.removeAllListeners(event)
 }
@@ -284,10 +282,9 @@ interface ControlConnection {
 }
 
 /**
- * Catches and logs errors from control connection refreshes, to work around a driver bug. The driver can run
- * two refreshes concurrently (`_refresh` in control-connection.js). The second refresh closes the connection
- * that the first refresh is using, which causes an unhandled rejection. The error is safe to ignore, because
- * the second refresh still completes.
+ * Catches and logs errors from control connection refreshes, to work around a driver bug. The driver can run two
+ * refreshes concurrently (`_refresh` in control-connection.js). The second refresh closes the connection that the first
+ * refresh is using, which causes an unhandled rejection. The error is harmless, because the second refresh completes.
  */
 export function guardControlConnection(client: cassandra.Client, log: Logger): void {
   const control = (client as cassandra.Client & { controlConnection: ControlConnection }).controlConnection

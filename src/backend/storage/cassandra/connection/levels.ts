@@ -21,8 +21,8 @@ const BELOW_QUORUM: readonly Consistency[] = ['ANY', 'ONE', 'TWO', 'THREE', 'LOC
 /** The consistency level for each kind of statement, derived from the two configured levels. */
 export interface ConsistencyLevels {
   /**
-   * The level for writes. It is at least LOCAL_QUORUM, so that an acknowledged write survives the loss of a
-   * replica and the next read sees it.
+   * The level for writes. It is at least LOCAL_QUORUM, so that an acknowledged write survives the loss of a replica and
+   * the next read sees it.
    */
   readonly write: cassandra.types.consistencies
   /**
@@ -34,14 +34,12 @@ export interface ConsistencyLevels {
    * - A relocated session's index rows, because they cannot be rebuilt after the session's next relocation.
    * - `active_session_hours`, because a server does not repeat its writes.
    *
-   * `active_sessions` is read at this level, because its hints expire within seconds. After a network
-   * partition, a data center can be missing rows until the next repair. `ClusterValues` also reads at this level.
+   * `active_sessions` is read at this level, because its hints expire within seconds. After a network partition, a data
+   * center can be missing rows until the next repair. `ClusterValues` also reads at this level.
    */
   readonly global: cassandra.types.consistencies
   readonly serial: cassandra.types.consistencies
-  /**
-   * Returns the commit level for the next conditional write. It can change while a server runs; see `LocalCommitGuard`.
-   */
+  /** Returns the commit level for the next conditional write. It can change at run time; see `LocalCommitGuard`. */
   commit(): cassandra.types.consistencies
   /** The level for reads whose result is verified by a later statement. */
   readonly lookup: cassandra.types.consistencies
@@ -101,8 +99,8 @@ export function replicaDataCenters(
 }
 
 /**
- * Throws if LOCAL_SERIAL is used across several data centers. Each data center would run Paxos independently,
- * so a user could get one active session per data center.
+ * Throws if LOCAL_SERIAL is used across several data centers. Each data center would run Paxos independently, so a user
+ * could get one active session per data center.
  */
 export function checkSerialLevel(options: CassandraOptions, dataCenters: readonly string[]): void {
   const isSingleDataCenter = dataCenters.length <= 1 || options.serialSingleDc === true

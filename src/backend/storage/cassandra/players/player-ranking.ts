@@ -43,8 +43,8 @@ export async function readRows(tables: PlayerTables, ids: readonly string[], cal
 export class PlayerRanking {
   readonly #deps: RankingDeps
   /**
-   * The last key that was swept. The sweep starts at a random position, so that all players are eventually swept
-   * even if servers restart often.
+   * The last key that was swept. The sweep starts at a random position, so that all players are eventually swept even
+   * if servers restart often.
    */
   #sweptKey: string | undefined
   #sweepAtMs = -Infinity

@@ -50,10 +50,10 @@ const GRANT_HINT = 'grant CREATE, ALTER, SELECT and MODIFY on the keyspace'
 type Migrator = 'server' | 'import' | 'command'
 
 /**
- * Migrates the schema to the current version. Several servers can migrate at once: every statement is
- * idempotent, all servers send their statements to the same node, and failed statements are retried. A
- * server that finds the schema up to date sends no schema change, so it can start while a site is down. A keyspace
- * in another format is rejected before anything is written.
+ * Migrates the schema to the current version. Several servers can migrate at once: every statement is idempotent, all
+ * servers send their statements to the same node, and failed statements are retried. A server that finds the schema up
+ * to date sends no schema change, so it can start while a site is down. A keyspace in another format is rejected before
+ * anything is written.
  */
 export class Schema {
   readonly version: KeyspaceVersion
@@ -147,9 +147,7 @@ export class Schema {
     }
   }
 
-  /**
-   * Returns the replication settings as `{ class, ...factors }`, or undefined if the keyspace does not exist.
-   */
+  /** Returns the replication settings as `{ class, ...factors }`, or undefined if the keyspace does not exist. */
   async replication(): Promise<Record<string, string> | undefined> {
     const query = 'SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?'
     const { rows } = await this.#client.execute(query, [this.#keyspace], { prepare: true })
@@ -295,8 +293,7 @@ export class Schema {
   }
 
   async #completedSteps(): Promise<Set<number>> {
-    // Select by key instead of scanning. Cassandra uses speculative retry to avoid a slow replica, but only for key
-    // lookups.
+    // Select by key instead of scanning. Cassandra's speculative retry avoids a slow replica only for key lookups.
     const { rows } = await this.#client.execute(
       `SELECT step FROM ${this.#keyspace}.schema_steps WHERE step IN ?`,
       [this.#steps.map(({ step }) => step)],

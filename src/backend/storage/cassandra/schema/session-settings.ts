@@ -50,9 +50,7 @@ export const SETTINGS_CHECK_MS = 10_000
 
 export type ReadSettings = () => Promise<SessionSettings | undefined>
 
-/**
- * Detects changes to the stored settings. After one, the server rejects start requests, keep-alives and relocations.
- */
+/** Detects changes to the stored settings. After one, the server rejects starts, keep-alives and relocations. */
 export class SettingsWatcher {
   readonly #settings: SessionSettings
   readonly #read: ReadSettings

@@ -39,9 +39,9 @@ function toHour(atMs: number): number {
 }
 
 /**
- * Lists the active sessions of each region. Sessions are partitioned into buckets by start hour and shard,
- * and an index lists the hours that have sessions. Ended sessions are deleted from their bucket, and empty
- * hours are deleted from the index.
+ * Lists the active sessions of each region. Sessions are partitioned into buckets by start hour and shard, and an index
+ * lists the hours that have sessions. Ended sessions are deleted from their bucket, and empty hours are deleted from
+ * the index.
  *
  * Without a TTL, abandoned sessions keep every hour in the index. The index therefore also saves the session count of
  * each old hour. A server that changes an old hour announces the change in the index, which invalidates that count.
@@ -60,8 +60,8 @@ export class ActiveList {
   }
 
   /**
-   * Returns the write that adds an active session to the list or removes an ended session.
-   * This method first updates the index.
+   * Returns the write that adds an active session to the list or removes an ended session. This method first updates
+   * the index.
    */
   async buildWrite(session: Session): Promise<PlainWrite> {
     const bucket = bucketFor(session)

@@ -21,9 +21,7 @@ import {
 
 type Cql = ReturnType<typeof statements>
 
-/**
- * Only the keyspace name is interpolated into these statements. `keyspaceName` validates it to prevent CQL injection.
- */
+/** Only the keyspace name is interpolated into these statements. `keyspaceName` validates it to prevent injection. */
 export function statements(keyspace: string) {
   const authority = `${keyspace}.user_sessions`
   const active = `${keyspace}.active_sessions`

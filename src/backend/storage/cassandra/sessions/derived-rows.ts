@@ -9,16 +9,14 @@ import { type Call, backoffMs } from '../connection/call.ts'
 import { writeOwners } from './session-owners.ts'
 import type { PlainWrite, TablePort } from './table-port.ts'
 
-/**
- * The maximum number of write attempts. If all attempts fail, the next read of the session repairs the rows.
- */
+/** The maximum number of write attempts. If all attempts fail, the next read of the session repairs the rows. */
 const MAX_WRITE_ATTEMPTS = 6
 
 const MICROSECONDS_PER_MS = 1_000
 
 /**
- * Derives the write timestamp from the session's version instead of the clock, so that the latest version
- * wins no matter which server writes it.
+ * Derives the write timestamp from the session's version instead of the clock, so that the latest version wins no
+ * matter which server writes it.
  */
 export function derivedTimestampUs(session: Session): number {
   return session.startedAtMs * MICROSECONDS_PER_MS + session.version
@@ -152,8 +150,8 @@ export class DerivedRows {
 }
 
 /**
- * Returns the writes for the session's last relocation. The writes add the relocation to the history,
- * drop the oldest relocation if the history is full, and delete the session's rows in the previous region.
+ * Returns the writes for the session's last relocation. The writes add the relocation to the history, drop the oldest
+ * relocation if the history is full, and delete the session's rows in the previous region.
  */
 function relocationWrites(session: Session): PlainWrite[] {
   const { sessionId, userId, startedAtMs, epoch, lastRelocation } = session

@@ -178,10 +178,9 @@ export class SessionStarter {
   }
 
   /**
-   * Returns the user's state for a start request's first attempt. A stale empty slot is safe to use,
-   * because Cassandra rejects the batch if the slot differs. An occupied slot is confirmed with a SERIAL read, because
-   * the request may return the existing session without sending a batch. The `allow` policy does not use slots, so it
-   * needs no read.
+   * Returns the user's state for a start request's first attempt. A stale empty slot is safe to use, because Cassandra
+   * rejects the batch if the slot differs. An occupied slot is confirmed with a SERIAL read, because the request may
+   * return the existing session without sending a batch. The `allow` policy does not use slots, so it needs no read.
    */
   async #initialSnapshot(command: StartCommand, call: Call): Promise<StartSnapshot> {
     // An `existingOnly` request may finish without a conditional batch, and only a batch can detect a stale slot.
@@ -210,12 +209,12 @@ export class SessionStarter {
   }
 
   /**
-   * Reads the requested session, the user's slot and the user's active session as one snapshot. The query
-   * needs the active session's ID in advance, so it starts with `expectedActiveId`. If the slot holds a
-   * different ID, the query is repeated with that ID.
+   * Reads the requested session, the user's slot and the user's active session as one snapshot. The query needs the
+   * active session's ID in advance, so it starts with `expectedActiveId`. If the slot holds a different ID, the query
+   * is repeated with that ID.
    *
-   * The slot is stored in static columns, which Cassandra returns only with a matching row. If no row
-   * matches, the slot is read separately. The conditional batch detects any change between the two reads.
+   * The slot is stored in static columns, which Cassandra returns only with a matching row. If no row matches, the slot
+   * is read separately. The conditional batch detects any change between the two reads.
    */
   async #readSnapshot(
     { userId, sessionId }: StartCommand,

@@ -33,8 +33,8 @@ export interface TablePort {
   /** Returns the session's user ID from `session_owners`. The read sees every acknowledged write from any site. */
   readOwner(sessionId: string): Promise<string | undefined>
   /**
-   * Writes each row independently. If the call fails, any of the rows may still be written, now or later.
-   * When two writes touch the same cell, the higher timestamp wins regardless of arrival order.
+   * Writes each row independently. If the call fails, any of the rows may still be written, now or later. When two
+   * writes touch the same cell, the higher timestamp wins regardless of arrival order.
    */
   write(rows: readonly PlainWrite[], timestampUs: number): Promise<void>
   /** Returns the time of each session's last keep-alive. Sessions with no keep-alive are omitted. */
@@ -69,8 +69,8 @@ export interface TablePort {
  *
  * A `plain` read may be stale.
  *
- * A `quorum` read sees every acknowledged write, except LOCAL_QUORUM writes from other data centers.
- * Keep-alives, owners and unconditional session inserts never use LOCAL_QUORUM, so a `quorum` read sees them.
+ * A `quorum` read sees every acknowledged write, except LOCAL_QUORUM writes from other data centers. Keep-alives,
+ * owners and unconditional session inserts never use LOCAL_QUORUM, so a `quorum` read sees them.
  *
  * A `serial` read sees every acknowledged conditional write, and completes conditional writes in progress.
  */
@@ -122,8 +122,8 @@ export interface UserView {
 export interface Decision {
   readonly to: AuthorityRow
   /**
-   * The version that the stored row must have, or undefined if the row must not exist yet. If a version is
-   * given, the stored start time and `keptBy` must also equal those in `to`.
+   * The version that the stored row must have, or undefined if the row must not exist yet. If a version is given, the
+   * stored start time and `keptBy` must also equal those in `to`.
    */
   readonly ifVersion?: number
   /**

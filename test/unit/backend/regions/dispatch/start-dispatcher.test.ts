@@ -105,7 +105,8 @@ function createDispatcher(
   const checkNewcomer = async () => {
     if (isSaturated) throw new RequestRejectedError('overloaded', 'Nothing was changed.')
   }
-  const start = (context = requestContext(runtime)) => dispatcher.start(request(), false, context, checkNewcomer)
+  const start = (context = requestContext(runtime)) =>
+    dispatcher.start(request(), false, context, checkNewcomer)
   const startForwarded = () => dispatcher.start(request(), true, requestContext(runtime), checkNewcomer)
   const explain = () => placer.explain(request(), requestContext(runtime))
   const requestedRegions = () => requests.map(({ region }) => region)
