@@ -10,8 +10,6 @@ export abstract class OperatingError extends Error {
   readonly stateChanged: 'no' | 'unknown' = 'no'
   /** Overrides the `Retry-After` header that the error's code has by default. */
   declare readonly retryAfterSeconds?: number | undefined
-  /** The name of the limit that caused the error. */
-  declare readonly limit?: string | undefined
 
   constructor(message: string, options?: { cause?: unknown }) {
     super(message, options)

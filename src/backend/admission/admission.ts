@@ -74,7 +74,7 @@ export type LimitName = keyof typeof LIMIT_OWNERS
  * them, because capturing a stack trace would double the cost of a rejection.
  */
 export class LimitError extends RequestRejectedError {
-  override readonly limit: LimitName
+  readonly limit: LimitName
   override readonly retryAfterSeconds: number | undefined
 
   constructor(code: ProblemCode, limit: LimitName, message: string, retryAfterSeconds?: number) {

@@ -60,7 +60,7 @@ export class RulesRejectedError extends MatchRejectedError {
 
 /** A limit on a match or a ticket has rejected a change. Such a limit can depend on the row, unlike a `LimitError`. */
 export class MatchLimitError extends MatchRejectedError {
-  override readonly limit: LimitName
+  readonly limit: LimitName
 
   constructor(limit: LimitName, message: string, code: ProblemCode = 'rate_limited') {
     super(code, message)
@@ -70,7 +70,7 @@ export class MatchLimitError extends MatchRejectedError {
 
 /** The rules cannot run now. This says nothing about the event, so it can be retried. */
 export class RulesThrottledError extends MatchRejectedError {
-  override readonly limit: LimitName | undefined
+  readonly limit: LimitName | undefined
 
   /** Pass `reason` if the cause is not the limit on the rules' time. */
   constructor(reason?: string) {

@@ -4,7 +4,7 @@ import type { LimitName } from '../admission/admission.ts'
 /** No region can accept the session, and the main server does not run sessions itself. */
 export class NoRegionError extends OperatingError {
   readonly code = 'no_region'
-  override readonly limit: LimitName | undefined
+  readonly limit: LimitName | undefined
 
   constructor(message: string, options: { limit?: LimitName | undefined; cause?: unknown } = {}) {
     super(message, options)

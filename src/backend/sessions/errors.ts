@@ -23,7 +23,7 @@ export class ActiveSessionExistsError extends OperatingError {
 /** The region has no capacity for a new session. Nothing was written. */
 export class RegionFullError extends OperatingError {
   readonly code = 'region_full'
-  override readonly limit: LimitName = 'region_capacity'
+  readonly limit: LimitName = 'region_capacity'
 
   constructor(region: string) {
     super(`Region ${region} is at capacity. Send the request to the main server, or try again later.`)

@@ -200,6 +200,9 @@ export function problemCode(error: unknown): ProblemCode {
   return error instanceof OperatingError && isProblemCode(error.code) ? error.code : 'internal'
 }
 
+/** An `OperatingError` that a limit has caused has the name of that limit. */
+type ErrorMembers = Pick<OperatingError, 'retryAfterSeconds'> & { readonly limit?: string }
+
 /** Maps an error to a response. Only messages that were written for clients are exposed. */
 export function toProblem(error: unknown, requestId: string): Problem {
   if (!(error instanceof OperatingError) && isClientError(error)) {
@@ -213,8 +216,8 @@ export function toProblem(error: unknown, requestId: string): Problem {
   }
   const code = problemCode(error)
   const { detail, retryAfterSeconds: defaultSeconds } = problemKind(code)
-  const expected = error instanceof OperatingError ? error : undefined
-  const retryAfterSeconds = expected?.retryAfterSeconds ?? defaultSeconds
+  const { retryAfterSeconds = defaultSeconds, limit }: ErrorMembers =
+    error instanceof OperatingError ? error : {}
   const rejection = error instanceof RequestRejectedError ? error : undefined
   return {
     headers: {
@@ -224,7 +227,7 @@ export function toProblem(error: unknown, requestId: string): Problem {
     },
     document: {
       ...createProblemDocument(code, requestId, rejection?.message ?? detail ?? errorMessage(error)),
-      ...(expected?.limit !== undefined && { limit: expected.limit }),
+      ...(limit !== undefined && { limit }),
       ...(rejection?.errors && { errors: rejection.errors }),
     },
   }

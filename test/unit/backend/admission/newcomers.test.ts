@@ -137,8 +137,7 @@ it.each([
   const newcomers = new Newcomers({ load: { isSaturated: true }, movesInFlight: { isBehind: true }, tickets })
   const locals = { context: {} } as RequestLocals
   const error = await newcomers.checkPlayer('alice', locals).catch((caught: unknown) => caught)
-  const rejection = [expect.objectContaining({ code: 'overloaded' }), true]
-  expect([error, locals.wasShed]).toEqual(getsIn ? [undefined, undefined] : rejection)
+  expect(error).toEqual(getsIn ? undefined : expect.objectContaining({ limit: 'newcomers' }))
 })
 
 it.each([
