@@ -110,6 +110,12 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     size: `${count(MAX_QUEUED_CALLS_PER_USER)} waiting requests`,
     advice: 'Look for a script or load test that uses one `user_id` for everyone.',
   },
+  transfer_window: {
+    response: '503',
+    protects: 'Moves, from a burst of large reads or writes on a slow link to the store',
+    size: `${bytes(WINDOWS.read.maxBytes)} of reads in flight for each account, or for all guests at one address. Further reads wait for up to ${time(deadlines.MAX_WINDOW_WAIT_MS)}. Writes have separate windows. Once the [reserve](#bytes-of-a-request) is used up, ${bytes(WINDOWS.change.maxBytes)} can be in flight, and further writes wait for up to ${time(deadlines.MAX_CHANGE_WAIT_MS)}. A player's only move in flight keeps waiting.`,
+    advice: 'Make the state smaller, or run the server closer to the store.',
+  },
 
   address_requests: {
     response: '429 or 4429',
@@ -147,13 +153,6 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     size: `${rate(rates.STORED.tickets.address)}. Retries do not count, and a ticket that finds no match makes the next one free.`,
     advice: TRY_ACCOUNTS,
   },
-  transfer_window: {
-    response: '503',
-    protects:
-      'Moves, from a burst of large reads or writes on a slow link to the store. Each account has its own window.',
-    size: `${bytes(WINDOWS.read.maxBytes)} of reads in flight, and further reads wait for up to ${time(deadlines.MAX_WINDOW_WAIT_MS)}. Changes beyond the reserve have ${bytes(WINDOWS.change.maxBytes)} and ${time(deadlines.MAX_CHANGE_WAIT_MS)}. Moves have their own windows.`,
-    advice: 'Make the state smaller, or run the server closer to the store.',
-  },
 
   state_updates: {
     response: '429',
@@ -189,7 +188,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   store_queue: {
     response: '503',
     protects: 'The store, from more calls than it can finish',
-    size: `${MIN_LIMIT} to ${count(MAX_LIMIT)} calls in flight, starting at ${INITIAL_LIMIT} and adapting to the store's latency. Others wait for up to ${percent(deadlines.MAX_WAIT_RATIO)} of their remaining time, and at most ${time(deadlines.MAX_STORE_WAIT_MS)}.`,
+    size: `${MIN_LIMIT} to ${count(MAX_LIMIT)} calls in flight, starting at ${INITIAL_LIMIT} and adapting to the store's latency. Others wait for up to ${percent(deadlines.MAX_WAIT_RATIO)} of their remaining time, and at most ${time(deadlines.MAX_STORE_WAIT_MS)}. A player's only move in flight keeps waiting.`,
     advice: 'Add capacity to the store. See [the runbook](../operate/runbook.md#gamemeshstoreoverloaded).',
   },
   disk_queue: {
@@ -272,7 +271,7 @@ const OWNERS = [
   {
     owner: 'server',
     title: 'Limits per server',
-    introduction: `Everyone shares these limits. Load does not reject a player's only move in flight, which waits for up to ${time(deadlines.MAX_MOVE_WAIT_MS)} instead.`,
+    introduction: `Everyone shares these limits. A player's only move in flight waits for up to ${time(deadlines.MAX_MOVE_WAIT_MS)}. Before then, only `move_wait` or a full `request_queue` can reject it.`,
   },
 ]
 
@@ -287,7 +286,7 @@ export function limitNames(): string {
     'If a limit causes a 429 or 503, the error has its name in `limit`. If it closes a WebSocket with 4429, the reason starts with the name. The metric `gamemesh_limit_rejections_total` counts each name, and the server logs each one at most once a minute.',
     '```json\n{"status": 429, "code": "rate_limited", "limit": "player_moves", "detail": "A player can send at most 5 moves per second, including illegal ones."}\n```',
     'The clients wait and retry, so a few rejections do no harm. Unless a row says otherwise, the code is [`rate_limited`](errors.md#rate_limited) for 429, and [`overloaded`](errors.md#overloaded) for 503. Newer servers may add names. An error without a name has another cause, such as an outage or a timeout.',
-    "A request pays first, and then waits: for the event loop, for its window, and for the store. The first limit that it exceeds rejects it, and a player's own limit comes before that of their address. Each server counts separately, except for the limits that are stored in a match or a ticket. If the regions reject a forwarded start, the main server's `no_region` has the name of a region's limit, and both servers count it.",
+    "A request pays its units, waits for the event loop, pays its bytes, and then waits for its window and for the store. The first limit that it exceeds rejects it, and a player's own limit comes before that of their address. Each server counts separately, except for the limits that are stored in a match or a ticket. If the regions reject a forwarded start, the main server's `no_region` has the name of a region's limit, and both servers count it.",
     ...OWNERS.map(({ owner, title, introduction }) =>
       blocks(
         `### ${title}`,

@@ -5,18 +5,18 @@
 //    work, so one player's flood costs the others almost nothing. `rate-limiter.ts` charges for requests, sessions,
 //    tickets and sockets, `byte-budgets.ts` for bytes, and `move-gate.ts` for moves.
 //
-// 2. Who goes first (`deadlines.ts`). A request that has been paid for can wait in front of each resource that is
-//    scarce: the event loop (`load-shedder.ts`), its sender's share of the link to the store (`transfer-windows.ts`),
-//    and the store itself (`store-limit.ts`). These queues only order the work, and put moves first. A request gets 503
-//    once it has waited for too long, or if the queue is full. A player's only move in flight has the longest deadline,
+// 2. Who goes first (`deadlines.ts`). A request can wait in front of each resource that is scarce: the event loop
+//    (`load-shedder.ts`), its sender's share of the link to the store (`transfer-windows.ts`), and the store itself
+//    (`store-limit.ts`). These queues only order the work, and each has a separate lane for moves. A request gets 503
+//    once it has waited for too long, or if its queue is full. A player's only move in flight has the longest deadline,
 //    because rejecting it could cost the player their turn (`moves-in-flight.ts`).
 //
 // 3. How loaded the server is (`server-load.ts`). One object samples the event loop and the store. Load alone rejects
-//    only newcomers (`newcomers.ts`), so that the running matches can finish.
+//    only newcomers and the reads that no match needs (`newcomers.ts`), so that the running matches can finish.
 //
 // Suppose that Ann moves while 100 guests at her address request their lists of matches as fast as they can. The guests
-// soon use up their address's allowance, and get 429. Ann is connected, so her reserve pays for her move. The move then
-// overtakes the lists that were admitted, in each of the three queues.
+// soon use up their address's allowance, and get 429. Ann is connected, so her reserve pays for her move. In each of
+// the three queues, the move then passes the lists that are still waiting.
 //
 // Every rejection names its limit, from the list below. docs/reference/limits.md explains each name to a studio. A new
 // limit needs a decision record that says why none of these serves.
@@ -39,6 +39,7 @@ export const LIMIT_OWNERS = {
   new_matches: 'player',
   unplayed_seats: 'player',
   user_queue: 'player',
+  transfer_window: 'player',
 
   address_requests: 'address',
   address_bytes: 'address',
@@ -46,7 +47,6 @@ export const LIMIT_OWNERS = {
   address_guests: 'address',
   address_sessions: 'address',
   address_tickets: 'address',
-  transfer_window: 'address',
 
   state_updates: 'match',
   game_server_requests: 'match',

@@ -49,7 +49,10 @@ export class Allowance {
     this.pay(this.findSource(payer, units, addressUnits), payer, units, addressUnits)
   }
 
-  /** Throws `rate_limited` if no source has the units. If the cost is not known yet, pass 0 and `pay` it later. */
+  /**
+   * Throws `rate_limited` if no source has the units. If the cost is not known yet, pass 0, which any source has unless
+   * it is overdrawn, and `pay` the cost later.
+   */
   findSource({ userId, address, hasReserve }: Payer, units: number, addressUnits = units): Source {
     const reserveWaitMs = hasReserve && this.#reserves ? this.#reserves.waitMs(userId, units) : Infinity
     if (reserveWaitMs === 0) return 'reserve'

@@ -13,8 +13,8 @@ export const MAX_WAIT_RATIO = 1 / 2
 /** The same share for a request that runs only when no other is waiting, such as a spectator's poll. */
 export const MAX_IDLE_WAIT_RATIO = 1 / 4
 /**
- * Outside its queue for moves, a call waits for the store for no longer than this. The call that would be shed soonest
- * starts first, so a move in another queue would otherwise be overtaken by every call with a shorter deadline.
+ * Any call in the store limit, except for a move's first attempt. A move's retry has a minute, but joins the queue for
+ * high-priority calls. The call that would be shed soonest starts first, so without this limit, all others would pass.
  */
 export const MAX_STORE_WAIT_MS = 5_000
 
@@ -24,8 +24,8 @@ export const MAX_STORE_WAIT_MS = 5_000
  */
 export const MAX_WINDOW_WAIT_MS = 2_500
 /**
- * A change in the small window, which one player can fill alone. If their second move could wait there for a second,
- * they could stop the match's clock.
+ * A change in the small window, which one player can fill alone. A match's clock stops for a move that has waited for a
+ * second (see `waiting-turn.ts`), so a longer wait would let that player stop it on purpose.
  */
 export const MAX_CHANGE_WAIT_MS = 500
 

@@ -83,7 +83,7 @@ export class LoadShedder {
   }
 
   /**
-   * Resolves when a move may run, however long that takes.
+   * Resolves when a move may run. This wait has no deadline of its own.
    *
    * It is rejected if its queue is full, or if its sender had left before it was read. That happens after a freeze,
    * when the player has long since sent the move to another server.

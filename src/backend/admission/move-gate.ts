@@ -9,9 +9,10 @@ export type MovePriority = 'normal' | 'low'
 const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`
 
 /**
- * Decides when a move's time starts. A player's only move in flight enters its match's queue at once, and waits for the
- * load shedder there. Any other move waits in the backlog first, on its sender's clock. A flood therefore gets at most
- * five moves per account and second ahead of the others.
+ * Limits each player's moves, and decides when a move counts as having arrived, which matters if the turn is about to
+ * end. A player's only move in flight takes its place in the match's queue at once, and waits for the load shedder
+ * there. Any other move waits in the backlog first, while its sender's turn keeps running. A flood therefore gets at
+ * most five moves per player and second ahead of the others.
  */
 export class MoveGate {
   readonly #attempts: TokenBuckets
