@@ -56,6 +56,13 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     size: `${MOVES_PER_SECOND} per second, including illegal ones and retries. The legal moves that your backend sends for a player have the same limit.`,
     advice: 'Combine rapid inputs into one move.',
   },
+  player_rules_time: {
+    response: '429',
+    protects: 'Other players, from one whose moves or views are slow in the rules',
+    size: `${percent(CALLER_SHARE)} of the server's time. Such a player is also the first to be rejected when their queue's share is used up.`,
+    advice:
+      '[Make the rules faster](../build/rules.md#stay-within-the-time-limits) for the input of that player.',
+  },
   player_sockets: {
     response: '4429',
     protects: "The server's sockets, from one player's reconnects",
@@ -213,7 +220,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   rules_time: {
     response: '429',
     protects: 'Other matches, from slow rules',
-    size: `${percent(CALLER_SHARE)} of the server's time for each player, and ${percent(QUEUE_SHARE)} for a queue's [slow calls](#rules). It also applies if a call gets too little CPU time on a busy machine.`,
+    size: `${percent(QUEUE_SHARE)} of the server's time for a queue's [slow calls](#rules). It also applies if a call gets too little CPU time on a busy machine. A player's only move in flight waits instead.`,
     advice: '[Make the rules faster](../build/rules.md#stay-within-the-time-limits).',
   },
   server_sockets: {
@@ -265,13 +272,13 @@ const OWNERS = [
     owner: 'address',
     title: 'Guests',
     introduction:
-      "The guests at one address share these limits, in addition to the limits per player. An IPv6 /56 network counts as one address. Behind a proxy, set [`TRUST_PROXY`](settings.md#trust_proxy), or all guests share the limits of the proxy's address. A guest's reserves start empty when the guest connects.",
+      "The guests at one address share these limits, in addition to the limits per player. An IPv6 /56 network counts as one address. Behind a proxy, set [`TRUST_PROXY`](settings.md#trust_proxy), or all guests share the limits of the proxy's address. A guest's reserve of requests starts empty when the guest connects.",
   },
   { owner: 'match', title: 'Limits per match' },
   {
     owner: 'server',
     title: 'Limits per server',
-    introduction: `Everyone shares these limits. A player's only move in flight waits for up to ${time(deadlines.MAX_MOVE_WAIT_MS)}. Before then, only `move_wait` or a full `request_queue` can reject it.`,
+    introduction: `Everyone shares these limits. A player's only move in flight waits for up to ${time(deadlines.MAX_MOVE_WAIT_MS)}. Before then, only \`move_wait\` or a full \`request_queue\` can reject it.`,
   },
 ]
 

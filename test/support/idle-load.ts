@@ -13,5 +13,6 @@ export function idleLoad(): { -readonly [Signal in keyof ServerLoad]: ServerLoad
     ratio: 0,
     idleMs: () => 0,
     longTurnMs: () => 0,
+    start() {},
   }
 }

@@ -30,6 +30,7 @@ export const LIMIT_OWNERS = {
   player_requests: 'player',
   player_bytes: 'player',
   player_moves: 'player',
+  player_rules_time: 'player',
   player_sockets: 'player',
   socket_messages: 'player',
   guest_sessions: 'player',
@@ -69,15 +70,17 @@ export const LIMIT_OWNERS = {
 
 export type LimitName = keyof typeof LIMIT_OWNERS
 
+const DEFAULT_MESSAGE = 'The server is overloaded. Nothing was changed; try again.'
+
 /**
- * A limit has rejected a request, and nothing was changed. A queue that rejects many requests shares one instance among
- * them, because capturing a stack trace would double the cost of a rejection.
+ * A limit has rejected a request, and nothing was changed. The message is sent to the client. A queue shares one
+ * instance among its rejections, because capturing a stack trace would double their cost.
  */
 export class LimitError extends RequestRejectedError {
   readonly limit: LimitName
   override readonly retryAfterSeconds: number | undefined
 
-  constructor(code: ProblemCode, limit: LimitName, message: string, retryAfterSeconds?: number) {
+  constructor(code: ProblemCode, limit: LimitName, message = DEFAULT_MESSAGE, retryAfterSeconds?: number) {
     super(code, message)
     this.limit = limit
     this.retryAfterSeconds = retryAfterSeconds

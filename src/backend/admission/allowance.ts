@@ -44,41 +44,53 @@ export class Allowance {
     this.#reserves = rates.reserve && new TokenBuckets(clock, rates.reserve)
   }
 
-  /** Deducts the units, or throws `rate_limited` and deducts nothing. */
-  charge(payer: Payer, units: number, addressUnits = units): void {
-    this.pay(this.findSource(payer, units, addressUnits), payer, units, addressUnits)
+  /** Deducts the units and returns their source, or throws `rate_limited` and deducts nothing. */
+  charge(payer: Payer, units: number): Source {
+    const source = this.findSource(payer, units)
+    this.pay(source, payer, units)
+    return source
+  }
+
+  /** Like `charge`, for a cost that only the address pays. */
+  chargeAddress(address: string, units: number): void {
+    checkRate(this.#rates.address, this.#addresses?.waitMs(address, units))
+    this.#addresses?.charge(address, units)
   }
 
   /**
    * Throws `rate_limited` if no source has the units. If the cost is not known yet, pass 0, which any source has unless
    * it is overdrawn, and `pay` the cost later.
    */
-  findSource({ userId, address, hasReserve }: Payer, units: number, addressUnits = units): Source {
+  findSource({ userId, address, hasReserve }: Payer, units: number): Source {
     const reserveWaitMs = hasReserve && this.#reserves ? this.#reserves.waitMs(userId, units) : Infinity
     if (reserveWaitMs === 0) return 'reserve'
 
-    const check = (rate: Rate | undefined, waitMs = 0) => {
-      if (rate && waitMs > 0) throw rateLimited(rate, Math.min(waitMs, reserveWaitMs))
-    }
-    check(this.#rates.player, this.#players.waitMs(userId, units))
-    if (address !== undefined) check(this.#rates.address, this.#addresses?.waitMs(address, addressUnits))
+    checkRate(this.#rates.player, this.#players.waitMs(userId, units), reserveWaitMs)
+    if (address !== undefined)
+      checkRate(this.#rates.address, this.#addresses?.waitMs(address, units), reserveWaitMs)
     return 'player'
   }
 
   /** Deducts the units even if that overdraws the source. A negative number is a refund. */
-  pay(source: Source, { userId, address }: Payer, units: number, addressUnits = units): void {
+  pay(source: Source, { userId, address }: Payer, units: number): void {
     if (source === 'reserve') return this.#reserves?.charge(userId, units)
 
     this.#players.charge(userId, units)
-    if (address !== undefined) this.#addresses?.charge(address, addressUnits)
+    if (address !== undefined) this.#addresses?.charge(address, units)
   }
 
-  /** Call this when a guest connects. Otherwise, an attacker could connect guests in turn, and spend each reserve. */
   emptyReserve(userId: string): void {
     this.#reserves?.drain(userId)
   }
 }
 
-export function rateLimited({ name, message }: Rate, waitMs: number): LimitError {
-  return new LimitError('rate_limited', name, message, Math.ceil(waitMs / 1_000))
+/** Throws if the rate needs a wait. A retry can succeed sooner if the reserve recovers first. */
+export function checkRate(rate: Rate | undefined, waitMs = 0, reserveWaitMs = Infinity): void {
+  if (!rate || waitMs === 0) return
+  throw new LimitError(
+    'rate_limited',
+    rate.name,
+    rate.message,
+    Math.ceil(Math.min(waitMs, reserveWaitMs) / 1_000),
+  )
 }

@@ -123,10 +123,6 @@ export class ByteBudgets {
     return free
   }
 
-  emptyReserve(userId: string): void {
-    this.#allowance.emptyReserve(userId)
-  }
-
   async #transfer<T>(
     { call, expectedBytes, actualBytes }: Transfer<T>,
     deadline: TransferDeadline,

@@ -7,7 +7,7 @@ const LINES_PER_LIMIT = { burstUnits: 1, msPerUnit: 60_000 }
 
 const REMEDY = 'see docs/reference/limits.md#limit-names'
 const ADDRESS_REMEDY =
-  "if client_ip is your proxy's address, all guests share the limit until you set TRUST_PROXY; see docs/operate/reverse-proxies.md"
+  "if network is your proxy's address, all guests share the limit until you set TRUST_PROXY; see docs/operate/reverse-proxies.md"
 
 /** Reports that a limit has rejected a request or closed a socket. `fields` describe that request or socket. */
 export type ReportLimit = (limit: string, fields: LogFields) => void

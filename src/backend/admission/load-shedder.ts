@@ -26,9 +26,8 @@ const MAX_ACCEPT_TURNS = REQUESTS_PER_TURN - 1
 /** A download sends at most 64 KiB per event loop turn, however large its file is. */
 export const MAX_DOWNLOADS_UNDER_LOAD = 16
 
-const OVERLOADED = 'The server is overloaded. Nothing was changed; try again.'
-const REQUEST_SHED = new LimitError('overloaded', 'request_queue', OVERLOADED)
-const DOWNLOAD_SHED = new LimitError('overloaded', 'download_queue', OVERLOADED)
+const REQUEST_SHED = new LimitError('overloaded', 'request_queue')
+const DOWNLOAD_SHED = new LimitError('overloaded', 'download_queue')
 const SENDER_LEFT = new OverloadedError('the sender disconnected before the request could run')
 
 export function hasDisconnected(req: Request, res: Response): boolean {

@@ -5,7 +5,7 @@ import { type Caller, isGuest } from '../../platform/http/callers.ts'
 import { clientNetwork } from '../../platform/http/client-network.ts'
 import type { ClientSocket } from '../../platform/http/sockets.ts'
 import { LimitError } from './admission.ts'
-import { Allowance, type Rate, rateLimited, type Rates } from './allowance.ts'
+import { Allowance, checkRate, type Rate, type Rates } from './allowance.ts'
 import { ByteBudgets } from './byte-budgets.ts'
 
 /** An ordinary request or WebSocket message costs one unit. A game client needs a few units per second. */
@@ -100,8 +100,9 @@ export class RateLimiter {
   }
 
   chargeNewGuest(address: string): void {
-    if (!this.#newGuests.tryCharge(clientNetwork(address), 1))
-      throw rateLimited(NEW_GUESTS, NEW_GUESTS.msPerUnit)
+    const network = clientNetwork(address)
+    checkRate(NEW_GUESTS, this.#newGuests.waitMs(network, 1))
+    this.#newGuests.charge(network, 1)
   }
 
   /**
@@ -115,11 +116,14 @@ export class RateLimiter {
   ): void {
     const userId = playerId ?? (caller.kind === 'player' ? caller.userId : undefined)
     if (userId === undefined) return
-    if (!isGuest(caller)) return this.#requests.charge({ userId }, units)
+    if (!isGuest(caller)) return void this.#requests.charge({ userId }, units)
 
     const payer = { userId, address: caller.guestNetwork, hasReserve: this.#socketsByGuest.has(userId) }
+    if (this.#requests.charge(payer, units) === 'reserve') return
+
+    // Counting the values takes time too, so a rejected request must not get this far.
     const valueUnits = Math.floor((json.match(VALUE_START)?.length ?? 0) / JSON_VALUES_PER_UNIT)
-    this.#requests.charge(payer, units, units + valueUnits)
+    this.#requests.chargeAddress(caller.guestNetwork, valueUnits)
   }
 
   /** Returns the byte budget for one request or message. Only players have one. */
@@ -168,10 +172,8 @@ export class RateLimiter {
 
     const { userId, guestNetwork } = caller
     checkSockets(this.#socketsByNetwork.get(guestNetwork), maxServerSockets)
-    if (!this.#socketsByGuest.has(userId)) {
-      this.#requests.emptyReserve(userId)
-      this.#bytes.emptyReserve(userId)
-    }
+    // A socket costs only a few units. An attacker could otherwise connect guests in turn, and spend each full reserve.
+    if (!this.#socketsByGuest.has(userId)) this.#requests.emptyReserve(userId)
     addToCount(this.#socketsByGuest, userId, 1)
     addToCount(this.#socketsByNetwork, guestNetwork, 1)
   }

@@ -64,8 +64,8 @@ export class ServerLoad {
   /** Newest first. There are enough to cover `SUSTAINED_MS`. */
   #samples: readonly [Sample, ...Sample[]]
   #loopSaturatedAtMs = -Infinity
-  #sustainedAtMs: number
-  #sustainedSinceMs: number
+  #sustainedAtMs = -Infinity
+  #sustainedSinceMs = 0
   #average = 0
 
   constructor(deps: ServerLoadDeps) {
@@ -74,7 +74,11 @@ export class ServerLoad {
     this.idleMs = idleMs
     this.longTurnMs = longTurnMs
     this.#samples = [{ atMs: runtime.monotonicNowMs(), idleMs: idleMs() }]
-    // Starting counts as sustained saturation, so the players who return a few seconds later continue it.
+  }
+
+  /** Starting to serve counts as sustained saturation, so the players who return a few seconds later continue it. */
+  start(): void {
+    const { runtime } = this.#deps
     this.#sustainedAtMs = runtime.monotonicNowMs()
     this.#sustainedSinceMs = runtime.wallNowMs() - SUSTAINED_MS
   }

@@ -17,13 +17,7 @@ export class UserQueue {
 
   async run<T>(userId: string, work: () => Promise<T>): Promise<T> {
     const queue = this.#queues.get(userId) ?? { last: Promise.resolve(), length: 0 }
-    if (queue.length >= MAX_QUEUED_CALLS_PER_USER) {
-      throw new LimitError(
-        'overloaded',
-        'user_queue',
-        `this user already has ${MAX_QUEUED_CALLS_PER_USER} queued requests; retry later`,
-      )
-    }
+    if (queue.length >= MAX_QUEUED_CALLS_PER_USER) throw new LimitError('overloaded', 'user_queue')
     this.#queues.set(userId, queue)
     queue.length += 1
     const result = queue.last.then(work)

@@ -140,10 +140,12 @@ function readProblemCode({ body }: IncomingResponse): string | undefined {
   return relayedProblem.safeParse(tryParseJson(body)).data?.code
 }
 
-/** Ignores an unknown name, because each name becomes a label of a metric. */
+/** Accepts only the name of a limit per server, because the name becomes a metric's label and a warning. */
 function readLimit({ body }: IncomingResponse): LimitName | undefined {
   const { limit } = Object(tryParseJson(body)) as { limit?: unknown }
-  return (Object.keys(LIMIT_OWNERS) as LimitName[]).find((name) => name === limit)
+  return (Object.keys(LIMIT_OWNERS) as LimitName[]).find(
+    (name) => name === limit && LIMIT_OWNERS[name] === 'server',
+  )
 }
 
 function checkSession(

@@ -75,9 +75,11 @@ export class RulesThrottledError extends MatchRejectedError {
   /** Pass `reason` if the cause is not the limit on the rules' time. */
   constructor(reason?: string) {
     super('rate_limited', reason ?? 'The rules of this game are taking too much time. Try again.')
-    this.limit = reason === undefined ? 'rules_time' : undefined
+    this.limit = reason === undefined ? 'player_rules_time' : undefined
   }
 }
 
 /** The event was throttled for the server's load, and not for the time that its sender has used. */
-export class RulesOverloadedError extends RulesThrottledError {}
+export class RulesOverloadedError extends RulesThrottledError {
+  override readonly limit = 'rules_time'
+}

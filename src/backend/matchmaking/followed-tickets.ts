@@ -63,8 +63,7 @@ export class FollowedTickets implements TicketLeases {
   }
 
   checkCapacity(userId: string): void {
-    if (!this.#hasRoomFor(userId))
-      throw new LimitError('overloaded', 'server_tickets', `this server already follows ${this.size} tickets`)
+    if (!this.#hasRoomFor(userId)) throw new LimitError('overloaded', 'server_tickets')
   }
 
   renew(state: TicketState): void {

@@ -93,7 +93,7 @@ export function selectMatcher(
   return ranked.sort((a, b) => (a.hash < b.hash ? -1 : 1))[0]?.member
 }
 
-/** Sends offers in batches to each queue's matcher. One may be lost, because each ticket poll resends its offer. */
+/** Sends offers in batches to each queue's matcher. Losing one is harmless, because each ticket poll resends it. */
 export class OfferSender {
   readonly #send: (queue: string, json: string) => void
   readonly #throttle: Throttle

@@ -32,7 +32,8 @@ export class Lineup {
 
   /**
    * A party cannot be split across teams. A lineup with only one party is therefore unplayable, even if the party has
-   * `minPlayers` members. The exception is a live queue that lets one player start, since its rules fill the rest.
+   * `minPlayers` members. The exception is a live queue that lets one player start, because the rules of such a queue
+   * fill the other teams.
    */
   get isPlayable(): boolean {
     const { minPlayers, teams, isAsync } = this.#queue

@@ -272,8 +272,7 @@ export class KnownServers {
 
 /**
  * Keeps the newer of two session counts, because heartbeats and mesh updates can arrive out of order. A reported count
- * that appears older by more than `MAX_COUNT_DELAY_MS` is accepted anyway, since its sender's clock has probably been
- * set back in the meantime.
+ * that appears older by more than `MAX_COUNT_DELAY_MS` is accepted, since its sender's clock was probably set back.
  */
 function withNewestCount(
   reportedDescriptor: ServerDescriptor,

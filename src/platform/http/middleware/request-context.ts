@@ -38,6 +38,8 @@ export interface RequestHead {
   readonly method: string
   readonly headers: IncomingHttpHeaders
   readonly socket: { readonly remoteAddress?: string | undefined }
+  /** The client's address, if a trusted proxy has reported one. */
+  readonly ip?: string | undefined
   readonly route?: { readonly path: unknown }
 }
 

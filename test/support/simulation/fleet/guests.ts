@@ -7,6 +7,7 @@ import { MAX_RULES_STATE_BYTES } from '#src/backend/matches/match-config.ts'
 import type { Match } from '#src/backend/matches/match.ts'
 import { currentMembers } from '#src/backend/matches/roster.ts'
 import type { Rules } from '#src/backend/matches/rules/rules.ts'
+import { LimitError } from '#src/backend/admission/admission.ts'
 import { MAX_MOVE_WAIT_MS } from '#src/backend/admission/deadlines.ts'
 import type { ByteBudget } from '#src/base/byte-budget.ts'
 import { errorMessage } from '#src/base/errors.ts'
@@ -27,9 +28,9 @@ export const WINDOW_FULL = 'wait for a transfer window'
 const PADDING = 'x'.repeat(MAX_RULES_STATE_BYTES - 8 * 1024)
 const TOKEN_PREFIX = 'Bearer guest:'
 /** These rejections have the code `overloaded`, but their cause is a race with another write. */
-const CONFLICT = /because of concurrent writes|has changed while the move was waiting/
+const CONFLICT = /^(write_conflicts|move_wait)$/
 /** The load shedder drops a move whose sender had left before the server read it, which happens after a freeze. */
-const SHEDDER = /^The server is overloaded/
+const SHEDDER = /^the sender disconnected/
 
 /** A token is just its user's ID, because signatures would only slow the run down. */
 export function guestAuthorization(userId: string): string {
@@ -82,12 +83,14 @@ export class GuestLimits {
       return budget && this.#counted(budget)
     }
 
-    // A response does not say why the server is overloaded, so this keeps the error of each player's latest move.
+    // A response without a limit does not say what has happened, so this keeps the cause of each player's latest error.
     const causes = new Map<string, string>()
     const move = matches.move.bind(matches)
     matches.move = (matchId, request, ...rest) => {
       const outcome = move(matchId, request, ...rest)
-      outcome.catch((error: unknown) => causes.set(request.userId, errorMessage(error)))
+      outcome.catch((error: unknown) =>
+        causes.set(request.userId, error instanceof LimitError ? error.limit : errorMessage(error)),
+      )
       return outcome
     }
     return this.#checkMoves(server, http, causes)

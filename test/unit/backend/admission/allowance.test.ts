@@ -13,9 +13,9 @@ function createAllowance() {
     reserve: { burstUnits: 2, msPerUnit: 2_000 },
   })
   /** Returns the rejection, or undefined if the payer has paid. */
-  const charge = (payer: Payer, units: number, addressUnits?: number) => {
+  const charge = (payer: Payer, units: number) => {
     try {
-      return allowance.charge(payer, units, addressUnits)
+      return void allowance.charge(payer, units)
     } catch (error) {
       return error
     }
@@ -40,9 +40,10 @@ it('deducts nothing for a rejected request', () => {
 })
 
 it('can charge the address more than the guest', () => {
-  const { charge } = createAllowance()
-  expect(charge(ann, 1, 16)).toMatchObject({ limit: 'address_requests' })
-  expect(charge(ann, 1, 15)).toBeUndefined()
+  const { allowance, charge } = createAllowance()
+  charge(ann, 1)
+  expect(() => allowance.chargeAddress('school', 15)).toThrow('address')
+  allowance.chargeAddress('school', 14)
   expect(charge(bob, 1)).toMatchObject({ limit: 'address_requests' })
   expect(charge({ userId: 'ann' }, 9)).toBeUndefined()
 })

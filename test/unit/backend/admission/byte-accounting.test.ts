@@ -127,17 +127,18 @@ describe('the reserve', () => {
     },
   )
 
-  it('[LOAD-1916] of a guest starts empty with their first socket, and ends with their last one', () => {
+  it('[LOAD-1916] of a guest starts full with their first socket, and ends with their last one', () => {
     const { limiter, spend, drain, clock } = createLimiter()
     spend(guest('grace'), 2 * BURST_KIB)
     expect(drain(GUS, 'move')).toBe(0)
 
     limiter.addSocket(GUS, Infinity)
+    expect(drain(GUS, 'move')).toBe(96)
     clock.nowMs = 1_000
     limiter.addSocket(GUS, Infinity)
     limiter.removeSocket(GUS)
     limiter.removeSocket(account('gus'))
-    expect(drain(GUS, 'move')).toBe(32)
+    expect(drain(GUS, 'move')).toBe(31)
 
     limiter.removeSocket(GUS)
     clock.nowMs = 2_000

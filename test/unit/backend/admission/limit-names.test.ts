@@ -1,5 +1,6 @@
 // Tests the names of the limits that no other test reaches, and what a server does with a name.
 import { describe, expect, it, jest } from '@jest/globals'
+import { QueueRules } from '#src/backend/matches/rules/queue-rules.ts'
 import { createCluster } from '#support/backend/match-cluster.ts'
 import { ALICE, matchServer } from '#support/backend/match-fixture.ts'
 import { directRules } from '#support/direct-rules.ts'
@@ -29,6 +30,14 @@ describe('a rejection names its limit', () => {
       { isAbandoned: () => true },
     )
     await expect(outcome).rejects.toMatchObject({ code: 'overloaded', limit: 'move_wait' })
+  })
+
+  it("[LOAD-2390] if one player's moves have used up that player's time in the rules", () => {
+    const run = () => ({ result: { json: 'null' }, cpuMs: 200, reloadMs: 0 })
+    const rules = new QueueRules({ run }, { monotonicNowMs: () => 0 })
+    const flood = () => Array.from({ length: 5 }, () => rules.call('match', 'ann', {} as never))
+
+    expect(flood).toThrow(expect.objectContaining({ code: 'rate_limited', limit: 'player_rules_time' }))
   })
 
   it('[LOAD-2390] if spectators watch 2,000 other matches', async () => {
@@ -75,6 +84,15 @@ describe('a request that a limit rejects', () => {
       { message: 'request', ...fields },
     ])
     expect(await countOf(server, 'player_requests')).toBe(1)
+  })
+
+  it("[LOAD-2391] is logged with the client's own address if the proxy is trusted", async () => {
+    const server = matchServer()
+    server.app.set('trust proxy', 1)
+    server.appDeps.rateLimiter.charge({ kind: 'player', userId: 'alice', expiresAtMs: Infinity }, 100)
+    await server.send(ALICE, `DELETE ${TICKET}`).set('x-forwarded-for', '203.0.113.9').expect(429)
+
+    expect(server.lines.find((line) => line['limit'])).toMatchObject({ network: '203.0.113.9' })
   })
 
   it.each([

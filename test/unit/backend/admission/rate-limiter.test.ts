@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import * as fc from 'fast-check'
 import type { LimitError } from '#src/backend/admission/admission.ts'
 import { parsingCost, RateLimiter, readingCost } from '#src/backend/admission/rate-limiter.ts'
@@ -199,6 +199,15 @@ describe('the rates', () => {
       return exhaust(() => limiter.charge(guest(1), 1)).count - 100
     }
     expect([0, 5_000, 60_000].map(countReserve)).toEqual([0, 10, 30])
+  })
+
+  it('do not count the JSON values of a request that is rejected', () => {
+    const { limiter } = createLimiter()
+    limiter.charge(guest(1), 100)
+    const json = Object.assign('[]', { match: jest.fn() })
+
+    expect(() => limiter.charge(guest(1), 1, { json })).toThrow('a player can send')
+    expect(json.match).not.toHaveBeenCalled()
   })
 
   it("do not limit an account's sessions and tickets, or the requests of a game server", () => {

@@ -8,6 +8,7 @@ function startServer() {
   const storeLimit = { inFlight: 0, current: 64, saturatedAtMs: -Infinity, highPriorityLateAtMs: -Infinity }
   const runtime = { monotonicNowMs: () => time.nowMs, wallNowMs: () => time.nowMs + WALL_OFFSET_MS }
   const load = new ServerLoad({ storeLimit, runtime, idleMs: () => time.idleMs })
+  load.start()
 
   /** Lets time pass in which the event loop works for the given share, and nothing reads the load. */
   function pass(ms: number, utilization: number): ServerLoad {
@@ -66,6 +67,14 @@ describe('a saturated event loop', () => {
     const { run } = startServer()
     run(7_000, 0)
     expect(run(1_000, 1)).toBe(-1_000)
+  })
+
+  it('[MATCH-1400] counts from the start of serving, however long the server took to prepare', () => {
+    const { load, run } = startServer()
+    run(20_000, 0)
+    load.start()
+    run(7_000, 0)
+    expect(run(1_000, 1)).toBe(19_000)
   })
 })
 

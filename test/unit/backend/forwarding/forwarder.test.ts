@@ -167,6 +167,7 @@ describe('forwarding a start request', () => {
   it.each([
     ['newcomers', 'newcomers'],
     ['a name from a newer release', undefined],
+    ['address_requests', undefined],
   ])('[LOAD-2390] reads the limit "%s" of an overloaded region as %s', async (limit, expected) => {
     const { result } = await forward(json(503, { ...problem, status: 503, code: 'overloaded', limit }))
     expect(result).toHaveProperty('limit', expected)

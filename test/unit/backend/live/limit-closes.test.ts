@@ -107,7 +107,7 @@ it.each(CASES)(
 
     expect(closed).toEqual({ code: 4429, reason: expect.stringMatching(`^${limit}: `) })
     expect(Buffer.byteLength(Object(closed).reason)).toBeLessThanOrEqual(MAX_REASON_BYTES)
-    expect(server.reports).toMatchObject([{ limit, client_ip: ADDRESS }])
+    expect(server.reports).toMatchObject([{ limit, network: ADDRESS }])
   },
 )
 
@@ -116,7 +116,7 @@ it('[LOAD-2391] a flood of frames is reported with its player', async () => {
   const client = await connectGuest()
   // The routes wrap every listener in this way.
   guardedAccept(runtime, () => client.listener as SocketListener)(client).flooded?.()
-  expect(reports).toEqual([{ limit: 'socket_messages', user_id: USER, client_ip: ADDRESS }])
+  expect(reports).toEqual([{ limit: 'socket_messages', user_id: USER, network: ADDRESS }])
 })
 
 it('[LOAD-2391] a socket that has closed while its token was checked is not reported', async () => {
