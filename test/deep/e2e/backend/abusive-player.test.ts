@@ -44,7 +44,7 @@ it('[HTTP-45] a player who floods the server is disconnected, and other players 
 
   // The burst is within the limit of one socket, and costs several times the player's budget.
   for (let count = 0; count < 15; count++) client?.sendJson({ type: 'watch', players: ACCOUNTS })
-  expect(await client?.ended).toMatch(/^4429 .*rate limit/)
+  expect(await client?.ended).toMatch(/^4429 player_requests: /)
 
   const token = signPlayerToken(PLAYER_KEY, 'ann')
   expect(await callApi(server, 'POST /game/start', { user_id: 'ann' }, token)).toMatchObject({ status: 201 })
