@@ -7,7 +7,7 @@ import { runNpm } from './pinned-node.js'
  * only one task needs each of them, so `npm start` does not install them. Throws an error that includes npm's output.
  */
 export function installTool(
-  name: 'browser-compat' | 'chromium' | 'package-linters',
+  name: 'boardgame-io' | 'browser-compat' | 'chromium' | 'package-linters',
   temporaryFolder: string,
 ): string {
   const cwd = join(temporaryFolder, `${name}-tool`)

@@ -1,11 +1,7 @@
-import { toGamemeshError } from '../errors.ts'
-import { isTemporary, retryDelayMs, sleep } from '../http.ts'
+import { followLog } from '../follow-log.ts'
 import type { GameTypes, LogDataOf, LogEntry, Match } from '../index.ts'
 import { useSubscription } from './use-subscription.ts'
 
-/** The client has already retried a failed read for 30 seconds, so further retries can be slow. */
-const FIRST_RETRY_MS = 2_000
-const MAX_RETRY_MS = 30_000
 const NO_ENTRIES: readonly never[] = []
 
 /** What `useLog()` returns. */
@@ -30,50 +26,9 @@ export interface LogResult<Game extends GameTypes = GameTypes> {
  */
 export function useLog<Game extends GameTypes>(match: Match<Game>): LogResult<Game> {
   const [{ entries, error }] = useSubscription<LogResult<Game>>(
-    async (update, signal) => {
-      for (let failures = 0; !signal.aborted; failures++) {
-        try {
-          return await followLog(match, (log) => update({ entries: log }), signal)
-        } catch (thrown) {
-          if (!isTemporary(toGamemeshError(thrown))) throw thrown
-          await sleep(retryDelayMs(failures, FIRST_RETRY_MS, MAX_RETRY_MS), signal)
-        }
-      }
-    },
+    (update, signal) => followLog(match, (log) => update({ entries: log }), signal),
     [match],
   )
 
   return { entries: entries ?? NO_ENTRIES, isLoading: !entries && !error, error }
-}
-
-/** Resolves once the earlier entries have arrived, and then keeps calling `onChange` until the signal aborts. */
-async function followLog<Game extends GameTypes>(
-  match: Match<Game>,
-  onChange: (log: LogResult<Game>['entries']) => void,
-  signal: AbortSignal,
-): Promise<void> {
-  const earlier: LogEntry<LogDataOf<Game>>[] = []
-  const later: typeof earlier = []
-  let hasEarlier = false
-
-  // `readLog` stops exactly where the listener starts, provided that both begin in the same tick.
-  const stopListening = match.on('log', (entry) => {
-    later.push(entry)
-    if (hasEarlier) onChange([...earlier, ...later])
-  })
-  signal.addEventListener('abort', stopListening)
-
-  try {
-    for await (const entry of match.readLog()) {
-      if (signal.aborted) return
-      earlier.push(entry)
-    }
-  } catch (error) {
-    signal.removeEventListener('abort', stopListening)
-    stopListening()
-    throw error
-  }
-
-  hasEarlier = true
-  onChange([...earlier, ...later])
 }

@@ -4,6 +4,7 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/base/', 0],
   // The client runs inside games, so it imports nothing else.
   ['src/client/', 0],
+  ['src/client/boardgame-io/', 0.1],
   ['src/client/react/', 0.1],
   ['src/mesh/', 1],
   ['src/mesh/transport/', 1.1],
@@ -42,6 +43,7 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/backend/', 4.9],
   // Local play joins the client and the backend's engine, and runs in browsers.
   ['src/local/', 5],
+  ['src/boardgame-io/', 5],
   ['src/gossiper/', 5],
   ['src/testing/', 5],
   ['src/status-text/', 5.5],

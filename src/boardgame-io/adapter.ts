@@ -1,0 +1,362 @@
+// Runs a boardgame.io game as a Gamemesh rules module. `engine.ts` applies each action with boardgame.io's own reducer,
+// so phases, stages, turn orders and plugins behave as they always have. This file adds what that reducer has no idea
+// of: which user has which seat, turn timers, bots, players who leave, and chat.
+import type {
+  RulesContext,
+  RulesEvent,
+  RulesLogEntry,
+  RulesOutcome,
+  RulesSecret,
+} from '../backend/matches/rules/rules.ts'
+import type { Action, LogData, Move, View } from '../client/boardgame-io/messages.ts'
+import { type BotTask, toAction } from './bots.ts'
+import {
+  type BoardgameEngine,
+  copy,
+  Engine,
+  type GameDefinition,
+  type Step,
+  type StoredPosition,
+} from './engine.ts'
+import type { BoardgameOptions, PlayerContext } from './options.ts'
+
+/** Lets the players see each of a bot's moves. */
+const BOT_DELAY_MS = 300
+/** `enumerate` can list illegal actions. A bot tries this many before it forfeits. */
+const MAX_BOT_ATTEMPTS = 20
+const MAX_TASK_BYTES = 4_096
+/** Chat shares the match's log of 1 MiB with the game. Each player gets an equal part of this. */
+const MAX_CHAT_BYTES = 256 * 1_024
+/** Covers what the log adds to each message. */
+const CHAT_OVERHEAD_BYTES = 100
+
+/** What a match stores. Its format is private, except that tests can read `position.G` and `position.ctx`. */
+export interface BoardgameState<G = unknown> {
+  readonly position: StoredPosition<G>
+  /** By `playerID`. */
+  readonly seats: readonly Seat[]
+  /** The turn, phase and active players for which `deadlineMs` was set. */
+  readonly timed: { readonly turn: string; readonly playerIDs: readonly string[] }
+  readonly deadlineMs: number | null
+  /** When the next bot acts, unless it waits for a task. */
+  readonly botAtMs: number | null
+}
+
+interface Seat {
+  /** Stays set when a bot takes over, so that the player never gets any other view. */
+  readonly userId: string | null
+  readonly isBot: boolean
+  readonly chatBytes: number
+}
+
+/** The `result` of a match. */
+export interface BoardgameResult {
+  /** The game's `ctx.gameover`, or what the `endIf` option returned. */
+  readonly gameover: unknown
+  /** The user ID in each seat, by `playerID`, or `null` if a bot finished the game there. */
+  readonly seats: readonly (string | null)[]
+  /** The user ID of the player whom `gameover.winner` names, or `null`. */
+  readonly winner: string | null
+}
+
+type Outcome<G> = RulesOutcome<BoardgameState<G>, BoardgameResult, LogData, unknown, BotTask<G>>
+type Event<G> = RulesEvent<BotTask<G>, Action | null>
+
+/** The exports of a rules module. Export `reduce` and `view`, and any of the others that you need. */
+export interface BoardgameRules<G = unknown> {
+  readonly reduce: (state: BoardgameState<G> | null, event: Event<G>, context: RulesContext) => Outcome<G>
+  readonly view: (state: BoardgameState<G>, userId: string) => View<G>
+  /** Lets anyone who knows the match ID, including its players, see what `playerView` returns for `null`. */
+  readonly spectate: (state: BoardgameState<G>) => View<G>
+  /** Lists the actions from `enumerate`, for playtests and load tests. */
+  readonly moves: (view: View<G>) => readonly Move[]
+  /** Lets playtests use the `secrets` option. */
+  readonly secrets: (state: BoardgameState<G>, userId: string) => readonly RulesSecret[]
+}
+
+/**
+ * Turns a boardgame.io game into a rules module. It is experimental, and supports boardgame.io 0.49.2 to 0.50.2.
+ *
+ * @example
+ * ```ts
+ * import * as engine from 'boardgame.io/internal'
+ * import { fromBoardgameIO } from 'gamemesh/boardgame-io'
+ * import { game } from './game.js'
+ *
+ * export const { reduce, view } = fromBoardgameIO(engine, game, { turnSeconds: 60 })
+ * ```
+ */
+export function fromBoardgameIO<G>(
+  engine: BoardgameEngine,
+  game: GameDefinition<G>,
+  options: BoardgameOptions<NoInfer<G>> = {},
+): BoardgameRules<G> {
+  const adapter = new Adapter(new Engine(engine, game, options.undo ?? 0), options)
+  return {
+    reduce: (state, event, context) =>
+      state ? adapter.reduce(state, event, context) : adapter.start(context),
+    view: (state, userId) => adapter.view(state, playerIDOf(state, userId)),
+    spectate: (state) => adapter.view(state, null),
+    moves: (view) => (view.isActive && view.playerID !== null ? adapter.enumerate(view, view.playerID) : []),
+    secrets: (state, userId) => options.secrets?.(contextOf(state, playerIDOf(state, userId))) ?? [],
+  }
+}
+
+class Adapter<G> {
+  readonly #engine: Engine<G>
+  readonly #options: BoardgameOptions<G>
+
+  constructor(engine: Engine<G>, options: BoardgameOptions<G>) {
+    this.#engine = engine
+    this.#options = options
+    if (options.bots && !options.enumerate && !engine.game.ai?.enumerate) throw new TypeError(NO_ENUMERATE)
+  }
+
+  start(context: RulesContext): Outcome<G> {
+    const { players, settings, random, nowMs } = context
+    const { bots, setupData = () => settings ?? undefined } = this.#options
+    const seats = Array.from({ length: Math.max(players.length, bots?.seats ?? 0) }, (_, seat) => {
+      const userId = players[seat]?.userId ?? null
+      return { userId, isBot: userId === null, chatBytes: 0 }
+    })
+
+    const position = this.#engine.start(seats.length, setupData(context), random)
+    if (typeof position === 'string') return { error: position }
+
+    const timed = { turn: '', playerIDs: [] }
+    return this.#continue({ position, seats, timed, deadlineMs: null, botAtMs: null }, nowMs)
+  }
+
+  reduce(state: BoardgameState<G>, event: Event<G>, context: RulesContext): Outcome<G> {
+    switch (event.type) {
+      case 'move':
+        return this.#move(state, playerIDOf(state, event.userId), Object(event.move), context)
+      case 'timer':
+        return state.deadlineMs !== null && context.nowMs >= state.deadlineMs
+          ? this.#timeOut(state, context)
+          : this.#playBot(state, null, context)
+      case 'answer':
+        return this.#playBot(state, event.answer, context)
+      case 'leave':
+        return this.#leave(state, playerIDOf(state, event.userId), context)
+      case 'join':
+        return { error: 'A boardgame.io game has a fixed number of players.' }
+      default:
+        return { state }
+    }
+  }
+
+  view(state: BoardgameState<G>, playerID: string | null): View<G> {
+    const isActive = playerID !== null && this.#engine.activePlayers(state.position).includes(playerID)
+    const position = this.#engine.view(state.position, playerID)
+    return { ...position, playerID, seats: userIdsOf(state), isActive, deadlineMs: state.deadlineMs }
+  }
+
+  enumerate({ G, ctx }: BotTask<G>['position'], playerID: string): Action[] {
+    const enumerate = this.#options.enumerate ?? this.#engine.game.ai?.enumerate
+    if (!enumerate) throw new TypeError(NO_ENUMERATE)
+    return enumerate(G, ctx, playerID).map(toAction)
+  }
+
+  #move(state: BoardgameState<G>, playerID: string, move: Move, { random, nowMs }: RulesContext): Outcome<G> {
+    if ('chat' in move) return this.#chat(state, playerID, move.chat)
+    if ('event' in move && !this.#maySend(state, playerID, move))
+      return {
+        error:
+          'You cannot send that event. The "events" option of fromBoardgameIO decides which are allowed.',
+      }
+
+    const step = this.#engine.apply(state.position, playerID, move, random)
+    return typeof step === 'string' ? { error: step } : this.#advance(state, playerID, step, nowMs)
+  }
+
+  /** boardgame.io's own server accepts any event from an active player, even `endGame`. */
+  #maySend(
+    state: BoardgameState<G>,
+    playerID: string,
+    { event, args = [] }: Action & { event: string },
+  ): boolean {
+    const { events = [] } = this.#options
+    if (typeof event !== 'string' || !Array.isArray(args)) return false
+    if (typeof events === 'function') return events(contextOf(state, playerID), event, ...args)
+    return events.includes(event) && args.length === 0
+  }
+
+  /** Leaves the position and the timers alone. */
+  #chat(state: BoardgameState<G>, sender: string, payload: unknown): Outcome<G> {
+    if (!this.#options.chat)
+      return { error: 'Chat is off. To allow it, set the "chat" option of fromBoardgameIO.' }
+
+    const chatBytes = seatOf(state, sender).chatBytes + byteLength(payload) + CHAT_OVERHEAD_BYTES
+    if (chatBytes > MAX_CHAT_BYTES / state.seats.length)
+      return { error: 'You have sent too many messages in this match.' }
+    return { state: withSeat(state, sender, { chatBytes }), log: [{ data: { sender, payload } }] }
+  }
+
+  #timeOut(state: BoardgameState<G>, context: RulesContext): Outcome<G> {
+    const [playerID] = this.#activeSeats(state, { isBot: false })
+    if (playerID === undefined) return this.#continue(state, context.nowMs)
+
+    const action = this.#options.onTimeout?.(contextOf(copy(state), playerID))
+    return this.#actFor(state, playerID, action ? [action] : [], context)
+  }
+
+  #leave(state: BoardgameState<G>, playerID: string, context: RulesContext): Outcome<G> {
+    if (!this.#options.bots || context.players.length === 0)
+      return this.#forfeit(state, playerID, context.nowMs)
+    return this.#continue(withSeat(state, playerID, { isBot: true }), context.nowMs)
+  }
+
+  /** Tries the answer to the bot's task first, and then random actions. */
+  #playBot(state: BoardgameState<G>, answer: Action | null, context: RulesContext): Outcome<G> {
+    const bot = this.#findBot(state)
+    if (!bot) return this.#continue(state, context.nowMs)
+
+    const actions = answer ? [answer] : []
+    while (bot.actions.length > 0 && actions.length < MAX_BOT_ATTEMPTS)
+      actions.push(...bot.actions.splice(Math.floor(context.random() * bot.actions.length), 1))
+    return this.#actFor({ ...state, botAtMs: null }, bot.playerID, actions, context)
+  }
+
+  /**
+   * Returns the first active bot that has something to do. A bot without an action waits for the other players. If no
+   * player is active, that wait would never end, so such a bot is returned too, and forfeits.
+   */
+  #findBot(state: BoardgameState<G>): (BotTask<G> & { readonly actions: Action[] }) | undefined {
+    const bots = this.#activeSeats(state, { isBot: true }).map((playerID) => {
+      const position = this.#engine.view(copy(state.position), playerID)
+      return { playerID, position, actions: this.enumerate(position, playerID) }
+    })
+    const canWait = this.#activeSeats(state, { isBot: false }).length > 0
+    return bots.find(({ actions }) => actions.length > 0) ?? (canWait ? undefined : bots[0])
+  }
+
+  /** Applies the first legal action, or else forfeits. The studio's code has chosen these, so any event is allowed. */
+  #actFor(
+    state: BoardgameState<G>,
+    playerID: string,
+    actions: readonly Action[],
+    { random, nowMs }: RulesContext,
+  ): Outcome<G> {
+    for (const action of actions) {
+      const step = this.#engine.apply(copy(state.position), playerID, Object(action), random)
+      if (typeof step !== 'string') return this.#advance(state, playerID, step, nowMs)
+    }
+    return this.#forfeit(state, playerID, nowMs)
+  }
+
+  #forfeit(state: BoardgameState<G>, playerID: string, nowMs: number): Outcome<G> {
+    const { position, seats } = state
+    const winner = seats.length === 2 ? String(1 - Number(playerID)) : undefined
+    const gameover = this.#options.forfeit?.(contextOf(state, playerID)) ?? { forfeit: playerID, winner }
+    const ended = { ...position, ctx: { ...position.ctx, gameover }, _stateID: position._stateID + 1 }
+    return this.#continue({ ...state, position: ended }, nowMs)
+  }
+
+  #advance(state: BoardgameState<G>, playerID: string, step: Step<G>, nowMs: number): Outcome<G> {
+    const log = this.#options.log ? this.#logOf(state, playerID, step) : []
+    return { ...this.#continue({ ...state, position: step.position }, nowMs), log }
+  }
+
+  /** A move with `redact` is logged twice: in full for its player, and without its arguments for the others. */
+  #logOf(state: BoardgameState<G>, playerID: string, step: Step<G>): RulesLogEntry<LogData>[] {
+    const { deltalog } = step
+    if (!deltalog.some(({ redact }) => redact)) return deltalog.length > 0 ? [{ data: { deltalog } }] : []
+
+    const mover = userIdsOf(state)[Number(playerID)] ?? null
+    const others = userIdsOf(state).filter((userId): userId is string => userId !== null && userId !== mover)
+    const entries = mover === null ? [] : [{ data: { deltalog }, to: [mover] }]
+    if (others[0] === undefined) return entries
+
+    const redacted = this.#engine.redact(step, playerIDOf(state, others[0]))
+    return [...entries, { data: { deltalog: redacted }, to: others }]
+  }
+
+  /** Ends the match, or says who must act next, and sets the timer and the task for that. */
+  #continue(state: BoardgameState<G>, nowMs: number): Exclude<Outcome<G>, { error: string }> {
+    const { G, ctx } = state.position
+    const gameover =
+      ctx.gameover === undefined ? this.#options.endIf?.({ G, ctx }) || undefined : ctx.gameover
+    if (gameover !== undefined)
+      return { state: { ...state, deadlineMs: null }, result: resultOf(state, gameover) }
+
+    const bot = this.#findBot(state)
+    const task = bot && { playerID: bot.playerID, position: bot.position }
+    // A task that is too large would fail the previous player's move, so such a bot plays at random.
+    const usesTask = task !== undefined && this.#options.bots?.useTasks && byteLength(task) <= MAX_TASK_BYTES
+    // Another player's moves must not postpone a bot that is already waiting.
+    const botAtMs = bot && !usesTask ? (state.botAtMs ?? nowMs + BOT_DELAY_MS) : null
+
+    const playerIDs = this.#activeSeats(state, { isBot: false })
+    const timed = { turn: `${ctx.turn} ${ctx.phase}`, playerIDs }
+    const deadlineMs = this.#deadlineMs(state, timed, nowMs)
+    const timerAtMs = Math.min(botAtMs ?? Infinity, deadlineMs ?? Infinity)
+
+    return {
+      state: { ...state, timed, deadlineMs, botAtMs },
+      turn: playerIDs.flatMap((playerID) => seatOf(state, playerID).userId ?? []),
+      timerAtMs: timerAtMs === Infinity ? null : timerAtMs,
+      task: usesTask ? task : null,
+    }
+  }
+
+  /** When everyone acts at once, those who are done do not extend the time of the others. */
+  #deadlineMs(state: BoardgameState<G>, next: BoardgameState['timed'], nowMs: number): number | null {
+    const { turnSeconds } = this.#options
+    if (!turnSeconds || next.playerIDs.length === 0) return null
+
+    const { turn, playerIDs } = state.timed
+    const isSameTurn = next.turn === turn && next.playerIDs.every((playerID) => playerIDs.includes(playerID))
+    return (isSameTurn ? state.deadlineMs : null) ?? nowMs + turnSeconds * 1_000
+  }
+
+  #activeSeats(state: BoardgameState<G>, { isBot }: Pick<Seat, 'isBot'>): string[] {
+    return this.#engine
+      .activePlayers(state.position)
+      .filter((playerID) => seatOf(state, playerID).isBot === isBot)
+  }
+}
+
+const NO_ENUMERATE =
+  'Bots and playtests need "ai.enumerate" in the game, or the "enumerate" option of fromBoardgameIO.'
+
+function playerIDOf({ seats }: BoardgameState, userId: string): string {
+  const seat = seats.findIndex((one) => one.userId === userId)
+  if (seat < 0) throw new Error(`${userId} has no seat in this match`)
+  return String(seat)
+}
+
+function seatOf({ seats }: BoardgameState, playerID: string): Seat {
+  return seats[Number(playerID)] as Seat
+}
+
+function withSeat<G>(state: BoardgameState<G>, playerID: string, change: Partial<Seat>): BoardgameState<G> {
+  const seats = state.seats.map((seat, index) => (String(index) === playerID ? { ...seat, ...change } : seat))
+  return { ...state, seats }
+}
+
+function userIdsOf({ seats }: BoardgameState): (string | null)[] {
+  return seats.map(({ userId, isBot }) => (isBot ? null : userId))
+}
+
+function contextOf<G>(
+  { position: { G, ctx, plugins } }: BoardgameState<G>,
+  playerID: string,
+): PlayerContext<G> {
+  return { G, ctx, playerID, plugins }
+}
+
+function resultOf(state: BoardgameState, gameover: unknown): BoardgameResult {
+  const seats = userIdsOf(state)
+  const { winner } = Object(gameover) as { winner?: unknown }
+  return {
+    gameover,
+    seats,
+    winner: seats.find((_, seat) => winner === seat || winner === String(seat)) ?? null,
+  }
+}
+
+/** The rules have neither `Buffer` nor `TextEncoder`. */
+function byteLength(value: unknown): number {
+  return encodeURI(JSON.stringify(value)).replace(/%../g, '.').length
+}

@@ -1,0 +1,43 @@
+import type { Action, Position } from '../client/boardgame-io/messages.ts'
+
+/** What the rules ask `onTask` to decide. `position` is the bot's own view. */
+export interface BotTask<G = unknown> {
+  readonly playerID: string
+  readonly position: Position<G>
+}
+
+/** A bot of `boardgame.io/ai`, such as `MCTSBot`. */
+export interface Bot {
+  play(state: never, playerID: string): Promise<{ readonly action?: object | undefined }>
+}
+
+/**
+ * Returns an `onTask` hook that lets a bot of `boardgame.io/ai` choose each action, if `bots.useTasks` is set. The bot
+ * runs on the server's main thread, so keep its search short. If it throws, the seat plays at random.
+ *
+ * @example
+ * ```ts
+ * await serve({ onTask: botTask(() => new MCTSBot({ game, enumerate: game.ai.enumerate, iterations: 200 })) })
+ * ```
+ */
+export function botTask(createBot: () => Bot): (call: { readonly task: BotTask }) => Promise<Action | null> {
+  return async ({ task: { position, playerID } }) => {
+    try {
+      const { action } = await createBot().play({ ...position, _undo: [], _redo: [] } as never, playerID)
+      return action ? toAction(action) : null
+    } catch (error) {
+      // A search runs the game's moves, which can throw on a view that lacks the secrets. So would a retry.
+      // oxlint-disable-next-line no-console -- this runs in the studio's own server file
+      console.error('The bot failed, so it plays at random.', error)
+      return null
+    }
+  }
+}
+
+/** A bot, and optionally `ai.enumerate`, returns an action in the format of boardgame.io's reducer. */
+export function toAction(action: object): Action {
+  if (!('payload' in action && 'type' in action)) return action as Action
+
+  const { type: name, args } = action.payload as { type: string; args?: unknown[] }
+  return action.type === 'MAKE_MOVE' ? { move: name, args } : { event: name, args }
+}

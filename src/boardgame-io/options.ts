@@ -1,0 +1,58 @@
+import type { RulesContext, RulesSecret } from '../backend/matches/rules/rules.ts'
+import type { Action, Ctx, Position } from '../client/boardgame-io/messages.ts'
+
+/** The argument of most options. `G` is the whole state, and not the player's view. */
+export interface PlayerContext<G = unknown> {
+  readonly G: G
+  readonly ctx: Ctx
+  readonly playerID: string
+  /** The data of the game's plugins, by name. */
+  readonly plugins: Position['plugins']
+}
+
+/** The options of `fromBoardgameIO()`. Everything that reveals information or gives players power is off by default. */
+export interface BoardgameOptions<G = unknown> {
+  /**
+   * The events that a board may send, such as `['endTurn']`. A listed event cannot have arguments, because
+   * `endTurn({ next })` would let a player take another turn. To allow arguments, pass a function that checks them.
+   * A move can always call any event.
+   */
+  readonly events?:
+    | readonly string[]
+    | ((context: PlayerContext<G>, event: string, ...args: readonly unknown[]) => boolean)
+    | undefined
+  /** Fills the `log` prop. Every player then sees the arguments of each move, unless the move has `redact`. */
+  readonly log?: boolean | undefined
+  /** Turns on `sendChatMessage` and `chatMessages`. */
+  readonly chat?: boolean | undefined
+  /**
+   * How many moves a player can undo. Each one stores another copy of the state. A move that uses `random` is final.
+   * Give any other move that reveals something `undoable: false`.
+   */
+  readonly undo?: number | undefined
+  /** The time for a turn. It starts again with each turn and phase, and whenever another player becomes active. */
+  readonly turnSeconds?: number | undefined
+  /**
+   * Returns what a player does when the time is up. It is called again until the time starts anew. If it returns no
+   * legal action, the player forfeits, which is also the default.
+   */
+  readonly onTimeout?: ((context: PlayerContext<G>) => Action | undefined) | undefined
+  /**
+   * Returns `ctx.gameover` for a player who leaves or runs out of time. The default is `{ forfeit, winner }`, in which
+   * both are player IDs. It has a `winner` only in a game for two.
+   */
+  readonly forfeit?: ((context: PlayerContext<G>) => unknown) | undefined
+  /** Ends the match of a game that never sets `ctx.gameover`, by returning the result. The board sees no change. */
+  readonly endIf?: ((context: Pick<PlayerContext<G>, 'G' | 'ctx'>) => unknown) | undefined
+  /** Returns the game's `setupData`. The default is the lobby's `settings`, which its host can set to anything. */
+  readonly setupData?: ((context: RulesContext) => unknown) | undefined
+  /**
+   * Bots fill a match up to `seats` players, and replace those who leave. A bot sees only its own view, and picks at
+   * random from `enumerate`. With `useTasks`, your server's `onTask` hook picks instead. See `botTask()`.
+   */
+  readonly bots?: { readonly seats: number; readonly useTasks?: boolean | undefined } | undefined
+  /** Lists a player's legal actions from their view, for bots and playtests. The default is `ai.enumerate`. */
+  readonly enumerate?: ((G: G, ctx: Ctx, playerID: string) => readonly Action[]) | undefined
+  /** Names what a player must not know, so that a playtest can look for leaks. It works like `secrets` in any rules. */
+  readonly secrets?: ((context: PlayerContext<G>) => readonly RulesSecret[]) | undefined
+}
