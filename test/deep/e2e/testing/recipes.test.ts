@@ -37,7 +37,7 @@ const [
   PAUSE = '',
   STORED_DECK = '',
 ] = codeBlocks('ts')
-const [PHASES = ''] = codeBlocks('ts', readFileSync(join(ROOT, 'docs/start/boardgame-io.md'), 'utf8'))
+const PHASES = codeBlocks('ts', readFileSync(join(ROOT, 'docs/start/boardgame-io.md'), 'utf8')).at(-1) ?? ''
 const SECOND_DEPLOY = FIRST_DEPLOY.replace('STARTS_IN_NEW_FORMAT = false', 'STARTS_IN_NEW_FORMAT = true')
 const BEFORE_DEPLOYS = `export function reduce(state, event, { players }) {
   if (event.type === 'move') state.scores[players.find(({ userId }) => userId === event.userId).team] += 1
