@@ -9,12 +9,13 @@ import type {
   RulesSecret,
 } from '../backend/matches/rules/rules.ts'
 import type { Action, LogData, Move, View } from '../client/boardgame-io/messages.ts'
-import { type BotTask, toAction } from './bots.ts'
+import { type BotTask, inRandomOrder, toAction } from './bots.ts'
 import {
   type BoardgameEngine,
   copy,
   Engine,
   type GameDefinition,
+  redact,
   type Step,
   type StoredPosition,
 } from './engine.ts'
@@ -22,7 +23,7 @@ import type { BoardgameOptions, PlayerContext } from './options.ts'
 
 /** Lets the players see each of a bot's moves. */
 const BOT_DELAY_MS = 300
-/** `enumerate` can list illegal actions. A bot tries this many before it forfeits. */
+/** `enumerate` can list illegal actions. A bot tries this many before it gives up. */
 const MAX_BOT_ATTEMPTS = 20
 const MAX_TASK_BYTES = 4_096
 /** Chat shares the match's log of 1 MiB with the game. Each player gets an equal part of this. */
@@ -134,9 +135,12 @@ class Adapter<G> {
       case 'timer':
         return state.deadlineMs !== null && context.nowMs >= state.deadlineMs
           ? this.#timeOut(state, context)
-          : this.#playBot(state, null, context)
+          : this.#playAtRandom(state, context)
       case 'answer':
-        return this.#playBot(state, event.answer, context)
+        return (
+          this.#tryAction(state, event.task.playerID, event.answer, context) ??
+          this.#playAtRandom(state, context)
+        )
       case 'leave':
         return this.#leave(state, playerIDOf(state, event.userId), context)
       case 'join':
@@ -170,14 +174,14 @@ class Adapter<G> {
     return typeof step === 'string' ? { error: step } : this.#advance(state, playerID, step, nowMs)
   }
 
-  /** boardgame.io's own server accepts any event from an active player, even `endGame`. */
+  /** boardgame.io's own server accepts any event from an active player, even one that the game has turned off. */
   #maySend(
     state: BoardgameState<G>,
     playerID: string,
     { event, args = [] }: Action & { event: string },
   ): boolean {
     const { events = [] } = this.#options
-    if (typeof event !== 'string' || !Array.isArray(args)) return false
+    if (!this.#engine.game.flow.enabledEventNames.includes(event) || !Array.isArray(args)) return false
     if (typeof events === 'function') return events(contextOf(state, playerID), event, ...args)
     return events.includes(event) && args.length === 0
   }
@@ -198,7 +202,7 @@ class Adapter<G> {
     if (playerID === undefined) return this.#continue(state, context.nowMs)
 
     const action = this.#options.onTimeout?.(contextOf(copy(state), playerID))
-    return this.#actFor(state, playerID, action ? [action] : [], context)
+    return this.#tryAction(state, playerID, action, context) ?? this.#forfeit(state, playerID, context.nowMs)
   }
 
   #leave(state: BoardgameState<G>, playerID: string, context: RulesContext): Outcome<G> {
@@ -207,42 +211,52 @@ class Adapter<G> {
     return this.#continue(withSeat(state, playerID, { isBot: true }), context.nowMs)
   }
 
-  /** Tries the answer to the bot's task first, and then random actions. */
-  #playBot(state: BoardgameState<G>, answer: Action | null, context: RulesContext): Outcome<G> {
-    const bot = this.#findBot(state)
-    if (!bot) return this.#continue(state, context.nowMs)
-
-    const actions = answer ? [answer] : []
-    while (bot.actions.length > 0 && actions.length < MAX_BOT_ATTEMPTS)
-      actions.push(...bot.actions.splice(Math.floor(context.random() * bot.actions.length), 1))
-    return this.#actFor({ ...state, botAtMs: null }, bot.playerID, actions, context)
-  }
-
   /**
-   * Returns the first active bot that has something to do. A bot without an action waits for the other players. If no
-   * player is active, that wait would never end, so such a bot is returned too, and forfeits.
+   * Lets one of the active bots act. If none of them has a legal action, they wait for a player's move. If no player
+   * is active, that wait would never end, so a bot forfeits.
    */
-  #findBot(state: BoardgameState<G>): (BotTask<G> & { readonly actions: Action[] }) | undefined {
-    const bots = this.#activeSeats(state, { isBot: true }).map((playerID) => {
-      const position = this.#engine.view(copy(state.position), playerID)
-      return { playerID, position, actions: this.enumerate(position, playerID) }
-    })
-    const canWait = this.#activeSeats(state, { isBot: false }).length > 0
-    return bots.find(({ actions }) => actions.length > 0) ?? (canWait ? undefined : bots[0])
+  #playAtRandom(scheduled: BoardgameState<G>, context: RulesContext): Outcome<G> {
+    const state = { ...scheduled, botAtMs: null }
+    const bots = inRandomOrder(this.#activeSeats(state, { isBot: true }), context.random)
+
+    for (const playerID of bots) {
+      const actions = this.enumerate(this.#taskFor(state, playerID).position, playerID)
+      for (const action of inRandomOrder(actions, context.random, MAX_BOT_ATTEMPTS)) {
+        const outcome = this.#tryAction(state, playerID, action, context)
+        if (outcome) return outcome
+      }
+    }
+
+    if (bots[0] !== undefined && this.#activeSeats(state, { isBot: false }).length === 0)
+      return this.#forfeit(state, bots[0], context.nowMs)
+    return { state, timerAtMs: state.deadlineMs, task: null }
   }
 
-  /** Applies the first legal action, or else forfeits. The studio's code has chosen these, so any event is allowed. */
-  #actFor(
+  /** Returns the task of the first bot that has something to do, or null if the bots play at random. */
+  #nextTask(state: BoardgameState<G>): BotTask<G> | null {
+    if (!this.#options.bots?.useTasks) return null
+
+    const task = this.#activeSeats(state, { isBot: true })
+      .map((playerID) => this.#taskFor(state, playerID))
+      .find(({ position, playerID }) => this.enumerate(position, playerID).length > 0)
+    // A task that is too large would fail the previous player's move.
+    return task && byteLength(task) <= MAX_TASK_BYTES ? task : null
+  }
+
+  /** Some games' `playerView` deletes the secrets from its argument, so it gets a copy. */
+  #taskFor(state: BoardgameState<G>, playerID: string): BotTask<G> {
+    return { playerID, position: this.#engine.view(copy(state.position), playerID) }
+  }
+
+  /** Returns undefined if the action is missing or illegal. The studio's code has chosen it, so it can be any event. */
+  #tryAction(
     state: BoardgameState<G>,
     playerID: string,
-    actions: readonly Action[],
+    action: Action | null | undefined,
     { random, nowMs }: RulesContext,
-  ): Outcome<G> {
-    for (const action of actions) {
-      const step = this.#engine.apply(copy(state.position), playerID, Object(action), random)
-      if (typeof step !== 'string') return this.#advance(state, playerID, step, nowMs)
-    }
-    return this.#forfeit(state, playerID, nowMs)
+  ): Outcome<G> | undefined {
+    const step = this.#engine.apply(copy(state.position), playerID, Object(action), random)
+    return typeof step === 'string' ? undefined : this.#advance(state, playerID, step, nowMs)
   }
 
   #forfeit(state: BoardgameState<G>, playerID: string, nowMs: number): Outcome<G> {
@@ -254,22 +268,8 @@ class Adapter<G> {
   }
 
   #advance(state: BoardgameState<G>, playerID: string, step: Step<G>, nowMs: number): Outcome<G> {
-    const log = this.#options.log ? this.#logOf(state, playerID, step) : []
+    const log = this.#options.log ? logOf(state, playerID, step) : []
     return { ...this.#continue({ ...state, position: step.position }, nowMs), log }
-  }
-
-  /** A move with `redact` is logged twice: in full for its player, and without its arguments for the others. */
-  #logOf(state: BoardgameState<G>, playerID: string, step: Step<G>): RulesLogEntry<LogData>[] {
-    const { deltalog } = step
-    if (!deltalog.some(({ redact }) => redact)) return deltalog.length > 0 ? [{ data: { deltalog } }] : []
-
-    const mover = userIdsOf(state)[Number(playerID)] ?? null
-    const others = userIdsOf(state).filter((userId): userId is string => userId !== null && userId !== mover)
-    const entries = mover === null ? [] : [{ data: { deltalog }, to: [mover] }]
-    if (others[0] === undefined) return entries
-
-    const redacted = this.#engine.redact(step, playerIDOf(state, others[0]))
-    return [...entries, { data: { deltalog: redacted }, to: others }]
   }
 
   /** Ends the match, or says who must act next, and sets the timer and the task for that. */
@@ -280,12 +280,10 @@ class Adapter<G> {
     if (gameover !== undefined)
       return { state: { ...state, deadlineMs: null }, result: resultOf(state, gameover) }
 
-    const bot = this.#findBot(state)
-    const task = bot && { playerID: bot.playerID, position: bot.position }
-    // A task that is too large would fail the previous player's move, so such a bot plays at random.
-    const usesTask = task !== undefined && this.#options.bots?.useTasks && byteLength(task) <= MAX_TASK_BYTES
+    const task = this.#nextTask(state)
+    const playsAtRandom = !task && this.#activeSeats(state, { isBot: true }).length > 0
     // Another player's moves must not postpone a bot that is already waiting.
-    const botAtMs = bot && !usesTask ? (state.botAtMs ?? nowMs + BOT_DELAY_MS) : null
+    const botAtMs = playsAtRandom ? (state.botAtMs ?? nowMs + BOT_DELAY_MS) : null
 
     const playerIDs = this.#activeSeats(state, { isBot: false })
     const timed = { turn: `${ctx.turn} ${ctx.phase}`, playerIDs }
@@ -296,7 +294,7 @@ class Adapter<G> {
       state: { ...state, timed, deadlineMs, botAtMs },
       turn: playerIDs.flatMap((playerID) => seatOf(state, playerID).userId ?? []),
       timerAtMs: timerAtMs === Infinity ? null : timerAtMs,
-      task: usesTask ? task : null,
+      task,
     }
   }
 
@@ -344,6 +342,23 @@ function contextOf<G>(
   playerID: string,
 ): PlayerContext<G> {
   return { G, ctx, playerID, plugins }
+}
+
+/** A move with `redact` is logged twice: in full for its player, and without its arguments for the others. */
+function logOf(
+  state: BoardgameState,
+  playerID: string,
+  { deltalog }: Step<unknown>,
+): RulesLogEntry<LogData>[] {
+  if (deltalog.length === 0) return []
+  if (!deltalog.some((entry) => entry.redact)) return [{ data: { deltalog } }]
+
+  const userIds = userIdsOf(state).filter((userId) => userId !== null)
+  const mover = seatOf(state, playerID).userId
+  return [
+    { data: { deltalog }, to: userIds.filter((userId) => userId === mover) },
+    { data: { deltalog: deltalog.map(redact) }, to: userIds.filter((userId) => userId !== mover) },
+  ].filter(({ to }) => to.length > 0)
 }
 
 function resultOf(state: BoardgameState, gameover: unknown): BoardgameResult {

@@ -36,8 +36,22 @@ export function botTask(createBot: () => Bot): (call: { readonly task: BotTask }
 
 /** A bot, and optionally `ai.enumerate`, returns an action in the format of boardgame.io's reducer. */
 export function toAction(action: object): Action {
-  if (!('payload' in action && 'type' in action)) return action as Action
+  const { args, ...name } = 'payload' in action ? fromReducerAction(action) : (action as Action)
+  // boardgame.io also accepts a single argument without an array.
+  return args === undefined ? name : { ...name, args: [args].flat() }
+}
 
-  const { type: name, args } = action.payload as { type: string; args?: unknown[] }
-  return action.type === 'MAKE_MOVE' ? { move: name, args } : { event: name, args }
+function fromReducerAction(action: object): Action {
+  const { type, payload } = action as { type: string; payload: { type: string; args?: unknown[] } }
+  const { type: name, args } = payload
+  return type === 'MAKE_MOVE' ? { move: name, args } : { event: name, args }
+}
+
+/** Returns up to `limit` of the items. */
+export function inRandomOrder<Item>(items: readonly Item[], random: () => number, limit = Infinity): Item[] {
+  const remaining = [...items]
+  const picked: Item[] = []
+  while (remaining.length > 0 && picked.length < limit)
+    picked.push(...remaining.splice(Math.floor(random() * remaining.length), 1))
+  return picked
 }

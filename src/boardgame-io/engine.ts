@@ -8,9 +8,9 @@ const NEEDED = ['ProcessGameConfig', 'InitializeGame', 'CreateGameReducer', 'get
 export type BoardgameEngine = Readonly<Record<(typeof NEEDED)[number], (...args: never[]) => unknown>>
 
 /** Your game object. Only the type of `G` is taken from it. */
-export type GameDefinition<G = unknown> = object & { readonly setup?: ((...args: never[]) => G) | undefined }
+export type GameDefinition<G = unknown> = { readonly setup?: ((...args: never[]) => G) | undefined } | object
 
-/** An entry of the undo or redo stack. The newest undo entry equals the current state, so it stores only its label. */
+/** An entry of the undo or redo stack. One that equals the current state stores only who made which move. */
 interface Snapshot<G> extends Partial<Omit<Position<G>, '_stateID'>> {
   readonly playerID?: string | undefined
   readonly moveType?: string | undefined
@@ -22,7 +22,8 @@ export interface StoredPosition<G> extends Position<G> {
   readonly _redo: readonly Snapshot<G>[]
 }
 
-export interface GameLogEntry {
+interface GameLogEntry {
+  readonly action: ReducerAction
   readonly redact?: boolean
 }
 
@@ -48,9 +49,12 @@ interface Game<G> {
   readonly maxPlayers?: number
   readonly moveNames: readonly string[]
   readonly plugins: readonly { readonly name: string; readonly action?: unknown }[]
-  readonly ai?: { readonly enumerate?: (G: G, ctx: Ctx, playerID: string) => readonly Action[] }
+  readonly ai?: { readonly enumerate?: (G: G, ctx: Ctx, playerID: string) => readonly object[] }
   readonly validateSetupData?: (setupData: unknown, numPlayers: number) => string | undefined
   readonly flow: {
+    readonly eventNames: readonly string[]
+    /** Omits the events that the game's `events` has turned off. */
+    readonly enabledEventNames: readonly string[]
     isPlayerActive(G: G, ctx: Ctx, playerID: string): boolean
     getMove(ctx: Ctx, name: string, playerID: string): { readonly ignoreStaleStateID?: boolean } | null
   }
@@ -59,7 +63,7 @@ interface Game<G> {
 type Filter<G> = (
   playerID: string | null,
   message: { readonly type: 'update'; readonly args: readonly [matchID: string, Position<G>] },
-) => { readonly args: readonly [matchID: string, Position<G>, deltalog: readonly GameLogEntry[]] }
+) => { readonly args: readonly [matchID: string, Position<G>] }
 
 interface Internals<G> {
   ProcessGameConfig(definition: object): Game<G>
@@ -156,12 +160,6 @@ export class Engine<G> {
     return { G: seen.G, ctx: seen.ctx, plugins: seen.plugins, _stateID }
   }
 
-  /** Returns the step's log entries as a player who did not make the move may see them. */
-  redact({ position, deltalog }: Step<G>, viewerID: string): readonly GameLogEntry[] {
-    const state = { ...copy(position), deltalog }
-    return this.#filter(viewerID, { type: 'update', args: ['', state] }).args[2]
-  }
-
   /** A player can send anything as the action. Returns it in the reducer's format, or why it is illegal. */
   #check(position: Position<G>, playerID: string, action: Action): ReducerAction | string {
     const { args = [], stateID = position._stateID } = action
@@ -181,7 +179,10 @@ export class Engine<G> {
     }
 
     if (isStale) return STALE
-    if ('event' in action) return named('GAME_EVENT', action.event)
+    if ('event' in action)
+      return this.game.flow.eventNames.includes(action.event)
+        ? named('GAME_EVENT', action.event)
+        : 'That is not an event.'
     if ('plugin' in action) {
       const hasAction = this.game.plugins.some((plugin) => plugin.name === action.plugin && plugin.action)
       return hasAction ? named('PLUGIN', action.plugin) : 'That plugin has no action.'
@@ -196,6 +197,12 @@ export class Engine<G> {
 
 const STALE = 'The game has changed since you saw it.'
 
+/** Returns an entry of the log as the other players may see it. */
+export function redact({ redact: isSecret, ...entry }: GameLogEntry): GameLogEntry {
+  const { action } = entry
+  return isSecret ? { ...entry, action: { ...action, payload: { ...action.payload, args: null } } } : entry
+}
+
 /** Copies a value as storing it would. */
 export function copy<Value extends object>(value: Value): Value {
   return JSON.parse(JSON.stringify(value))
@@ -205,23 +212,26 @@ function newSeed(random: () => number): string {
   return `${random()} ${random()}`
 }
 
-/** Drops the random generator, the log, and all but `undoDepth` earlier states. */
+/** Drops the log, and all but `undoDepth` earlier states. */
 function toStored<G>(state: ReducerState<G>, undoDepth: number): StoredPosition<G> {
   const { G, ctx, plugins, _stateID, _undo, _redo } = state
-  const toSnapshot = (entry: Snapshot<G>) => ({ ...entry, plugins: withoutRandom(entry.plugins) })
-  const earlier = _undo.slice(-1 - undoDepth, -1).map(toSnapshot)
-  const newest = _undo.slice(-1).map(({ playerID, moveType }) => ({ playerID, moveType }))
+  // The newest undo entry shares the state's own objects, unless a plugin's action has changed the state since.
+  const toSnapshot = (entry: Snapshot<G>): Snapshot<G> =>
+    entry.plugins === plugins
+      ? { playerID: entry.playerID, moveType: entry.moveType }
+      : { ...entry, plugins: toStoredPlugins(entry.plugins) }
 
   return {
     G,
     ctx,
-    plugins: withoutRandom(plugins),
+    plugins: toStoredPlugins(plugins),
     _stateID,
-    _undo: [...earlier, ...newest],
+    _undo: _undo.slice(-1 - undoDepth).map(toSnapshot),
     _redo: _redo.map(toSnapshot),
   }
 }
 
-function withoutRandom({ random: _random, ...others }: Position['plugins'] = {}): Position['plugins'] {
-  return others
+/** Drops the random generator, and the `api` that boardgame.io leaves in the state if a plugin has no `flush`. */
+function toStoredPlugins({ random: _random, ...others }: Position['plugins'] = {}): Position['plugins'] {
+  return Object.fromEntries(Object.entries(others).map(([name, { data }]) => [name, { data }]))
 }

@@ -15,7 +15,7 @@ export interface BoardgameOptions<G = unknown> {
   /**
    * The events that a board may send, such as `['endTurn']`. A listed event cannot have arguments, because
    * `endTurn({ next })` would let a player take another turn. To allow arguments, pass a function that checks them.
-   * A move can always call any event.
+   * A move can always call any event, and a board can never send one that the game's own `events` turns off.
    */
   readonly events?:
     | readonly string[]

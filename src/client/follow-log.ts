@@ -55,5 +55,5 @@ async function tryFollowLog<Game extends GameTypes>(
   }
 
   hasEarlier = true
-  onChange([...earlier, ...later])
+  if (!signal.aborted) onChange([...earlier, ...later])
 }
