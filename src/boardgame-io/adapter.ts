@@ -33,14 +33,21 @@ const CHAT_OVERHEAD_BYTES = 100
 
 /** What a match stores. Its format is private, except that tests can read `position.G` and `position.ctx`. */
 export interface BoardgameState<G = unknown> {
+  /** boardgame.io's own state. */
   readonly position: StoredPosition<G>
   /** By `playerID`. */
   readonly seats: readonly Seat[]
   /** The turn, phase and active players for which `deadlineMs` was set. */
-  readonly timed: { readonly turn: string; readonly playerIDs: readonly string[] }
+  readonly timed: TimedTurn
+  /** When the turn's time is up. */
   readonly deadlineMs: number | null
   /** When the next bot acts, unless it waits for a task. */
   readonly botAtMs: number | null
+}
+
+interface TimedTurn {
+  readonly turn: string
+  readonly playerIDs: readonly string[]
 }
 
 interface Seat {
@@ -65,10 +72,12 @@ type Event<G> = RulesEvent<BotTask<G>, Action | null>
 
 /** The exports of a rules module. Export `reduce` and `view`, and any of the others that you need. */
 export interface BoardgameRules<G = unknown> {
+  /** Applies a player's action with boardgame.io's reducer, and runs the turn timer and the bots. */
   readonly reduce: (state: BoardgameState<G> | null, event: Event<G>, context: RulesContext) => Outcome<G>
-  readonly view: (state: BoardgameState<G>, userId: string) => View<G>
+  /** Gives each player what `playerView` returns for them. */
+  readonly view: (state: BoardgameState<G>, userId: string) => View<G, string>
   /** Lets anyone who knows the match ID, including its players, see what `playerView` returns for `null`. */
-  readonly spectate: (state: BoardgameState<G>) => View<G>
+  readonly spectate: (state: BoardgameState<G>) => View<G, null>
   /** Lists the actions from `enumerate`, for playtests and load tests. */
   readonly moves: (view: View<G>) => readonly Move[]
   /** Lets playtests use the `secrets` option. */
@@ -150,7 +159,7 @@ class Adapter<G> {
     }
   }
 
-  view(state: BoardgameState<G>, playerID: string | null): View<G> {
+  view<PlayerID extends string | null>(state: BoardgameState<G>, playerID: PlayerID): View<G, PlayerID> {
     const isActive = playerID !== null && this.#engine.activePlayers(state.position).includes(playerID)
     const position = this.#engine.view(state.position, playerID)
     return { ...position, playerID, seats: userIdsOf(state), isActive, deadlineMs: state.deadlineMs }
@@ -299,7 +308,7 @@ class Adapter<G> {
   }
 
   /** When everyone acts at once, those who are done do not extend the time of the others. */
-  #deadlineMs(state: BoardgameState<G>, next: BoardgameState['timed'], nowMs: number): number | null {
+  #deadlineMs(state: BoardgameState<G>, next: TimedTurn, nowMs: number): number | null {
     const { turnSeconds } = this.#options
     if (!turnSeconds || next.playerIDs.length === 0) return null
 

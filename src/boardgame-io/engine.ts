@@ -5,7 +5,14 @@ import type { Action, Ctx, Position } from '../client/boardgame-io/messages.ts'
 const NEEDED = ['ProcessGameConfig', 'InitializeGame', 'CreateGameReducer', 'getFilterPlayerView'] as const
 
 /** What `import * as engine from 'boardgame.io/internal'` gives you. */
-export type BoardgameEngine = Readonly<Record<(typeof NEEDED)[number], (...args: never[]) => unknown>>
+export interface BoardgameEngine {
+  readonly ProcessGameConfig: EngineFunction
+  readonly InitializeGame: EngineFunction
+  readonly CreateGameReducer: EngineFunction
+  readonly getFilterPlayerView: EngineFunction
+}
+
+type EngineFunction = (...args: never[]) => unknown
 
 /** Your game object. Only the type of `G` is taken from it. */
 export type GameDefinition<G = unknown> = { readonly setup?: ((...args: never[]) => G) | undefined } | object

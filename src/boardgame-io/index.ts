@@ -3,4 +3,4 @@ export type { Action, Ctx, LogData, Move, Position, View } from '../client/board
 export { type BoardgameResult, type BoardgameRules, type BoardgameState, fromBoardgameIO } from './adapter.ts'
 export { type Bot, type BotTask, botTask } from './bots.ts'
 export type { BoardgameEngine, GameDefinition } from './engine.ts'
-export type { BoardgameOptions, PlayerContext } from './options.ts'
+export type { BoardgameOptions, BotOptions, PlayerContext } from './options.ts'

@@ -46,13 +46,18 @@ export interface BoardgameOptions<G = unknown> {
   readonly endIf?: ((context: Pick<PlayerContext<G>, 'G' | 'ctx'>) => unknown) | undefined
   /** Returns the game's `setupData`. The default is the lobby's `settings`, which its host can set to anything. */
   readonly setupData?: ((context: RulesContext) => unknown) | undefined
-  /**
-   * Bots fill a match up to `seats` players, and replace those who leave. A bot sees only its own view, and picks at
-   * random from `enumerate`. With `useTasks`, your server's `onTask` hook picks instead. See `botTask()`.
-   */
-  readonly bots?: { readonly seats: number; readonly useTasks?: boolean | undefined } | undefined
+  /** Turns on bots, which also replace the players who leave. A bot sees only its own view. */
+  readonly bots?: BotOptions | undefined
   /** Lists a player's legal actions from their view, for bots and playtests. The default is `ai.enumerate`. */
   readonly enumerate?: ((G: G, ctx: Ctx, playerID: string) => readonly Action[]) | undefined
   /** Names what a player must not know, so that a playtest can look for leaks. It works like `secrets` in any rules. */
   readonly secrets?: ((context: PlayerContext<G>) => readonly RulesSecret[]) | undefined
+}
+
+/** The `bots` option of `fromBoardgameIO()`. */
+export interface BotOptions {
+  /** Bots fill a match up to this many players. */
+  readonly seats: number
+  /** Lets your server's `onTask` hook pick each action. See `botTask()`. By default, a bot picks one at random. */
+  readonly useTasks?: boolean | undefined
 }

@@ -38,9 +38,9 @@ export type Action = (
 export type Move = Action | { readonly chat: unknown }
 
 /** What `match.state` contains. `G` and `plugins` have passed through the game's `playerView`. */
-export interface View<G = unknown> extends Position<G> {
+export interface View<G = unknown, PlayerID = string | null> extends Position<G> {
   /** Pass this to boardgame.io's client. It is `null` for a spectator. */
-  readonly playerID: string | null
+  readonly playerID: PlayerID
   /** The user ID in each seat, by `playerID`, or `null` if a bot plays there. */
   readonly seats: readonly (string | null)[]
   /** Whether this player can act now. */
