@@ -66,7 +66,9 @@ beforeAll(async () => {
   const pages = globSync('docs/**/*.md', { cwd: ROOT })
     .filter((guide) => read(guide).includes(' title="src/'))
     .map((guide) => join(cleanup.use(followGuide(guide)).folder, 'src'))
-  const files = [folder, join(ROOT, 'src/client'), join(ROOT, 'template/src'), ...pages].flatMap(sourcesIn)
+  // In local play, the adapter for boardgame.io also runs in the page.
+  const ours = ['src/client', 'src/boardgame-io', 'template/src'].map((path) => join(ROOT, path))
+  const files = [folder, ...ours, ...pages].flatMap(sourcesIn)
   files.push(join(ROOT, 'template/rules.ts'))
 
   const tool = join(installTool('browser-compat', folder), 'find-unsupported.js')

@@ -113,6 +113,22 @@ it("[PACK-1] the client's types compile without the Node types", async () => {
   await run(process.execPath, [COMPILER, ...STRICT, 'example.ts', 'local.ts', 'react.ts'], { cwd })
 })
 
+it.each([
+  ['gamemesh', 'fromBoardgameIO'],
+  ['@gamemesh/client', 'gamemeshTransport'],
+] as const)(
+  '[BGIO-2524] %s/boardgame-io loads and has types, but installs no boardgame.io',
+  async (name, exported) => {
+    const cwd = project(name)
+    const code = `import { ${exported} } from '${name}/boardgame-io'\nconsole.log(${exported}.name)`
+    writeFileSync(join(cwd, 'boardgame.ts'), code)
+    await run(process.execPath, [COMPILER, ...STRICT, 'boardgame.ts'], { cwd })
+
+    expect((await run(process.execPath, ['boardgame.ts'], { cwd })).stdout).toBe(`${exported}\n`)
+    expect(readFileSync(join(cwd, 'package-lock.json'), 'utf8')).not.toContain('boardgame.io"')
+  },
+)
+
 it('[LOCAL-1885] a local game runs on Node 22, and lets the process exit once it has stopped', async () => {
   const env = await useVersions({ node: '22' })
   const { stdout } = await run('node', ['local.ts'], { cwd: project('@gamemesh/client'), env })
