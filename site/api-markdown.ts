@@ -250,8 +250,11 @@ function prose(parts: readonly CommentDisplayPart[] = []): string {
 
 /** TypeDoc omits the dots of a rest parameter in a function type. */
 function format(type: SomeType | undefined): string {
-  const signature = type?.type === 'reflection' ? type.declaration.signatures?.[0] : undefined
-  const rest = signature?.parameters?.find(({ flags }) => flags.isRest)?.name
+  const parts = type?.type === 'union' ? type.types : [type]
+  const signatures = parts.flatMap((part) =>
+    part?.type === 'reflection' ? (part.declaration.signatures ?? []) : [],
+  )
+  const rest = signatures[0]?.parameters?.find(({ flags }) => flags.isRest)?.name
   const text = String(type).replaceAll('"', "'")
   return rest ? text.replace(`${rest}:`, `...${rest}:`) : text
 }

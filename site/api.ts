@@ -16,6 +16,17 @@ interface Page {
 }
 
 const ROOT = join(import.meta.dirname, '..')
+const FOLDERS = [
+  '',
+  'boardgame-io',
+  'client',
+  'client/boardgame-io',
+  'client/react',
+  'local',
+  'mesh/sdk',
+  'testing',
+  'vite',
+]
 const isForRules = (name: string) => name.startsWith('Rules')
 
 const PAGES: readonly Page[] = [
@@ -54,6 +65,22 @@ const PAGES: readonly Page[] = [
       'Everything that `@gamemesh/client/local` exports. For an introduction, see [Offline play](../build/offline.md).',
     modules: ['local'],
     main: ['LocalGame', 'LocalOptions'],
+  },
+  {
+    file: 'boardgame-io-api.md',
+    title: 'boardgame.io API',
+    intro:
+      'Everything that `gamemesh/boardgame-io` and `@gamemesh/client/boardgame-io` export. Both are experimental. ' +
+      'For an introduction, see [boardgame.io](../start/boardgame-io.md).',
+    modules: ['boardgame-io', 'client/boardgame-io'],
+    main: [
+      'fromBoardgameIO',
+      'BoardgameOptions',
+      'BoardgameRules',
+      'botTask',
+      'gamemeshTransport',
+      'TransportOptions',
+    ],
   },
   {
     file: 'rules-api.md',
@@ -107,9 +134,7 @@ const PAGES: readonly Page[] = [
 
 async function readModules(): Promise<readonly DeclarationReflection[]> {
   const app = await Application.bootstrap({
-    entryPoints: ['', 'client', 'client/react', 'local', 'mesh/sdk', 'testing', 'vite'].map((folder) =>
-      join(ROOT, 'src', folder, 'index.ts').replaceAll('\\', '/'),
-    ),
+    entryPoints: FOLDERS.map((folder) => join(ROOT, 'src', folder, 'index.ts').replaceAll('\\', '/')),
     tsconfig: join(ROOT, 'tsconfig.build.json'),
     // Otherwise, a change to any file can reorder the members of a union.
     compilerOptions: { stableTypeOrdering: true },
