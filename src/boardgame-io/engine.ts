@@ -173,6 +173,7 @@ export class Engine<G> {
     const active = this.activePlayers(position)
     if (!active.includes(playerID)) return 'It is not your turn.'
     if (!Array.isArray(args)) return 'The arguments must be an array.'
+    if (!isPrintable(args)) return 'The arguments cannot be converted to a string.'
 
     const isStale = stateID !== position._stateID
     const named = (type: string, name: string) => ({ type, payload: { type: name, args, playerID } })
@@ -208,6 +209,16 @@ const STALE = 'The game has changed since you saw it.'
 export function redact({ redact: isSecret, ...entry }: GameLogEntry): GameLogEntry {
   const { action } = entry
   return isSecret ? { ...entry, action: { ...action, payload: { ...action.payload, args: null } } } : entry
+}
+
+/** boardgame.io prints the arguments of an invalid move, which would throw for a player's `{ toString: null }`. */
+function isPrintable(args: readonly unknown[]): boolean {
+  try {
+    args.join()
+    return true
+  } catch {
+    return false
+  }
 }
 
 /** Copies a value as storing it would. */

@@ -73,6 +73,7 @@ describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt, ai }) => {
       [{ move: 'constructor' }, 'You cannot make that move now.'],
       [{ move: ['add'], args: [1] }, 'You cannot make that move now.'],
       [{ move: 'add', args: 1 }, 'The arguments must be an array.'],
+      [move('add', { toString: null }), 'The arguments cannot be converted to a string.'],
       [{ move: 'add', args: [1], stateID: 1 }, 'The game has changed since you saw it.'],
       [{ event: ['endTurn'] }, NO_EVENT],
       [{ event: 'endTurn', args: { length: 0 } }, NO_EVENT],
