@@ -11,6 +11,7 @@ const ENTRIES: readonly RegExp[] = [
   /^src\/testing\/index\.ts$/,
   /^src\/mesh\/sdk\/index\.ts$/,
   /^src\/client\/(react\/)?index\.ts$/,
+  /^src\/(client\/)?boardgame-io\/index\.ts$/,
   // Local play, and the file that its build substitutes for Node's modules.
   /^src\/local\/(index|node-shims)\.ts$/,
   // Runs as a child process.
