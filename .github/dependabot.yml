@@ -3,7 +3,7 @@ version: 2
 # Each update waits a week, so that a compromised release has time to be withdrawn.
 updates:
   - package-ecosystem: npm
-    # The template and the chess and party examples are missing, because they depend on tarballs that Git does not have.
+    # The template and the examples made from it are missing, because they depend on tarballs that Git does not have.
     directories: [/, /site, /scripts/tools/*, /examples/colyseus]
     schedule:
       interval: monthly

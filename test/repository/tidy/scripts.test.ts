@@ -22,10 +22,12 @@ it('documents and sources mention only npm scripts that exist', () => {
   const files = readProject(
     '{*.md,Dockerfile,.ci/*,{bench,docs,examples,packages,scripts,src,test,web}/**/*.{md,js,ts,tsx}}',
   )
-  const { scripts: projectScripts } = JSON.parse(readProjectFile('template/package.json'))
+  const projectScripts = [...readProject('{template,examples/*}/package.json').values()].flatMap((json) =>
+    Object.keys(JSON.parse(json).scripts ?? {}),
+  )
   const unknown = [...files].flatMap(([path, content]) =>
     [...content.matchAll(/npm run (?:-s )?([a-z]+(?:[:-][a-z]+)*)/g)]
-      .filter(([, name = '']) => !(name in scripts || name in projectScripts))
+      .filter(([, name = '']) => !(name in scripts || projectScripts.includes(name)))
       .map(([command]) => `${path}: ${command}`),
   )
   expect(unknown).toEqual([])

@@ -10,7 +10,7 @@ import { requireTwoPlayers, shell, startServing } from './generated-game.ts'
 const GENERATED = new Set(['.env', 'data', 'dist', 'node_modules', 'package-lock.json', 'vendor'])
 
 /** Returns a temporary folder with the installed and built project. The caller must remove it. */
-export async function buildExample(name: 'chess' | 'party'): Promise<string> {
+export async function buildExample(name: 'boardgame-io' | 'chess' | 'party'): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), `gamemesh-${name}-`))
 
   try {
