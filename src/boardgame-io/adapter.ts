@@ -55,6 +55,8 @@ interface Seat {
   readonly userId: string | null
   readonly isBot: boolean
   readonly chatBytes: number
+  /** The `_stateID` after this seat's last action. */
+  readonly actedAt: number
 }
 
 /** The `result` of a match. */
@@ -127,7 +129,7 @@ class Adapter<G> {
     const { bots, setupData = () => settings ?? undefined } = this.#options
     const seats = Array.from({ length: Math.max(players.length, bots?.seats ?? 0) }, (_, seat) => {
       const userId = players[seat]?.userId ?? null
-      return { userId, isBot: userId === null, chatBytes: 0 }
+      return { userId, isBot: userId === null, chatBytes: 0, actedAt: 0 }
     })
 
     const position = this.#engine.start(seats.length, setupData(context), random)
@@ -206,8 +208,10 @@ class Adapter<G> {
     return { state: withSeat(state, sender, { chatBytes }), log: [{ data: { sender, payload } }] }
   }
 
+  /** Some games keep a player active after their move, so the late player is the one who has been idle the longest. */
   #timeOut(state: BoardgameState<G>, context: RulesContext): Outcome<G> {
-    const [playerID] = this.#activeSeats(state, { isBot: false })
+    const actedAt = (playerID: string) => seatOf(state, playerID).actedAt
+    const [playerID] = this.#activeSeats(state, { isBot: false }).sort((a, b) => actedAt(a) - actedAt(b))
     if (playerID === undefined) return this.#continue(state, context.nowMs)
 
     const action = this.#options.onTimeout?.(contextOf(copy(state), playerID))
@@ -278,7 +282,9 @@ class Adapter<G> {
 
   #advance(state: BoardgameState<G>, playerID: string, step: Step<G>, nowMs: number): Outcome<G> {
     const log = this.#options.log ? logOf(state, playerID, step) : []
-    return { ...this.#continue({ ...state, position: step.position }, nowMs), log }
+    const { position } = step
+    const next = withSeat({ ...state, position }, playerID, { actedAt: position._stateID })
+    return { ...this.#continue(next, nowMs), log }
   }
 
   /** Ends the match, or says who must act next, and sets the timer and the task for that. */

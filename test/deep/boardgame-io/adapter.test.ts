@@ -248,6 +248,15 @@ describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt, ai }) => {
       expect(match.result).toBeUndefined()
     })
 
+    it('[BGIO-2507] if the players stay active after they move, the one who has not moved forfeits', () => {
+      const game = { turn: { activePlayers: { all: 'any' } }, moves: { wave() {} } }
+      const match = start(game, { turnSeconds: 10 })
+      match.move('ann', move('wave'))
+
+      match.advance(10_000)
+      expect(match.result).toMatchObject({ winner: 'ann' })
+    })
+
     it('[BGIO-2507] onTimeout can send an event that players cannot', () => {
       const match = start(workshop, { turnSeconds: 10, onTimeout: () => ({ event: 'endTurn' }) })
       match.advance(10_000)
