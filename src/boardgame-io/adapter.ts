@@ -1,6 +1,6 @@
 // Runs a boardgame.io game as a Gamemesh rules module. `engine.ts` applies each action with boardgame.io's own reducer,
-// so phases, stages, turn orders and plugins behave as they always have. This file adds what that reducer has no idea
-// of: which user has which seat, turn timers, bots, players who leave, and chat.
+// so phases, stages, turn orders and plugins behave as they always have. This file adds what that reducer lacks:
+// which user has which seat, turn timers, bots, players who leave, and chat.
 import type {
   RulesContext,
   RulesEvent,
@@ -10,6 +10,7 @@ import type {
 } from '../backend/matches/rules/rules.ts'
 import type { Action, LogData, Move, View } from '../client/boardgame-io/messages.ts'
 import { type BotTask, inRandomOrder, toAction } from './bots.ts'
+import { type Clock, updateClocks } from './clocks.ts'
 import {
   type BoardgameEngine,
   copy,
@@ -26,6 +27,10 @@ const BOT_DELAY_MS = 300
 /** `enumerate` can list illegal actions. A bot tries this many before it gives up. */
 const MAX_BOT_ATTEMPTS = 20
 const MAX_TASK_BYTES = 4_096
+/** A task may never be answered, for example after 200 in a row. Its bot then plays at random. */
+const TASK_TIMEOUT_MS = 30_000
+/** `onTimeout` can return actions that never end the turn, or the player can keep undoing them. */
+const MAX_TIMEOUTS = 20
 /** Chat shares the match's log of 1 MiB with the game. Each player gets an equal part of this. */
 const MAX_CHAT_BYTES = 256 * 1_024
 /** Covers what the log adds to each message. */
@@ -37,26 +42,17 @@ export interface BoardgameState<G = unknown> {
   readonly position: StoredPosition<G>
   /** By `playerID`. */
   readonly seats: readonly Seat[]
-  /** The turn, phase and active players for which `deadlineMs` was set. */
-  readonly timed: TimedTurn
-  /** When the turn's time is up. */
-  readonly deadlineMs: number | null
-  /** When the next bot acts, unless it waits for a task. */
+  /** The running turn timers. The first one runs out first. */
+  readonly clocks: readonly Clock[]
+  /** When a bot next plays at random. */
   readonly botAtMs: number | null
 }
 
-interface TimedTurn {
-  readonly turn: string
-  readonly playerIDs: readonly string[]
-}
-
 interface Seat {
-  /** Stays set when a bot takes over, so that the player never gets any other view. */
+  /** Stays set after the player has left, because `view` must still find their seat. */
   readonly userId: string | null
-  readonly isBot: boolean
+  readonly holder: 'player' | 'bot' | 'none'
   readonly chatBytes: number
-  /** The `_stateID` after this seat's last action. */
-  readonly actedAt: number
 }
 
 /** The `result` of a match. */
@@ -70,6 +66,7 @@ export interface BoardgameResult {
 }
 
 type Outcome<G> = RulesOutcome<BoardgameState<G>, BoardgameResult, LogData, unknown, BotTask<G>>
+type Accepted<G> = Exclude<Outcome<G>, { error: string }>
 type Event<G> = RulesEvent<BotTask<G>, Action | null>
 
 /** The exports of a rules module. Export `reduce` and `view`, and any of the others that you need. */
@@ -127,29 +124,28 @@ class Adapter<G> {
   start(context: RulesContext): Outcome<G> {
     const { players, settings, random, nowMs } = context
     const { bots, setupData = () => settings ?? undefined } = this.#options
-    const seats = Array.from({ length: Math.max(players.length, bots?.seats ?? 0) }, (_, seat) => {
+    const seats = Array.from({ length: Math.max(players.length, bots?.seats ?? 0) }, (_, seat): Seat => {
       const userId = players[seat]?.userId ?? null
-      return { userId, isBot: userId === null, chatBytes: 0, actedAt: 0 }
+      return { userId, holder: userId === null ? 'bot' : 'player', chatBytes: 0 }
     })
 
     const position = this.#engine.start(seats.length, setupData(context), random)
     if (typeof position === 'string') return { error: position }
 
-    const timed = { turn: '', playerIDs: [] }
-    return this.#continue({ position, seats, timed, deadlineMs: null, botAtMs: null }, nowMs)
+    return this.#continue({ position, seats, clocks: [], botAtMs: null }, nowMs)
   }
 
   reduce(state: BoardgameState<G>, event: Event<G>, context: RulesContext): Outcome<G> {
     switch (event.type) {
       case 'move':
         return this.#move(state, playerIDOf(state, event.userId), Object(event.move), context)
-      case 'timer':
-        return state.deadlineMs !== null && context.nowMs >= state.deadlineMs
-          ? this.#timeOut(state, context)
-          : this.#playAtRandom(state, context)
+      case 'timer': {
+        const late = state.clocks.find(({ deadlineMs }) => context.nowMs >= deadlineMs)
+        return late ? this.#timeOut(state, late, context) : this.#playAtRandom(state, context)
+      }
       case 'answer':
         return (
-          this.#tryAction(state, event.task.playerID, event.answer, context) ??
+          this.#tryAction({ ...state, botAtMs: null }, event.task.playerID, event.answer, context) ??
           this.#playAtRandom(state, context)
         )
       case 'leave':
@@ -164,7 +160,8 @@ class Adapter<G> {
   view<PlayerID extends string | null>(state: BoardgameState<G>, playerID: PlayerID): View<G, PlayerID> {
     const isActive = playerID !== null && this.#engine.activePlayers(state.position).includes(playerID)
     const position = this.#engine.view(state.position, playerID)
-    return { ...position, playerID, seats: userIdsOf(state), isActive, deadlineMs: state.deadlineMs }
+    const clock = state.clocks.find((one) => one.playerID === playerID) ?? state.clocks[0]
+    return { ...position, playerID, seats: userIdsOf(state), isActive, deadlineMs: clock?.deadlineMs ?? null }
   }
 
   enumerate({ G, ctx }: BotTask<G>['position'], playerID: string): Action[] {
@@ -208,20 +205,28 @@ class Adapter<G> {
     return { state: withSeat(state, sender, { chatBytes }), log: [{ data: { sender, payload } }] }
   }
 
-  /** Some games keep a player active after their move, so the late player is the one who has been idle the longest. */
-  #timeOut(state: BoardgameState<G>, context: RulesContext): Outcome<G> {
-    const actedAt = (playerID: string) => seatOf(state, playerID).actedAt
-    const [playerID] = this.#activeSeats(state, { isBot: false }).sort((a, b) => actedAt(a) - actedAt(b))
-    if (playerID === undefined) return this.#continue(state, context.nowMs)
+  #timeOut(state: BoardgameState<G>, late: Clock, context: RulesContext): Outcome<G> {
+    const { playerID, timeouts } = late
+    if (timeouts >= MAX_TIMEOUTS) return this.#forfeit(state, playerID, context.nowMs)
 
     const action = this.#options.onTimeout?.(contextOf(copy(state), playerID))
-    return this.#tryAction(state, playerID, action, context) ?? this.#forfeit(state, playerID, context.nowMs)
+    const clocks = state.clocks.map((clock) =>
+      clock === late ? { ...clock, timeouts: timeouts + 1 } : clock,
+    )
+    return (
+      this.#tryAction({ ...state, clocks }, playerID, action, context) ??
+      this.#forfeit(state, playerID, context.nowMs)
+    )
   }
 
-  #leave(state: BoardgameState<G>, playerID: string, context: RulesContext): Outcome<G> {
-    if (!this.#options.bots || context.players.length === 0)
-      return this.#forfeit(state, playerID, context.nowMs)
-    return this.#continue(withSeat(state, playerID, { isBot: true }), context.nowMs)
+  /**
+   * Without bots, a game for three or more continues until it needs the empty seat. A player who has been eliminated
+   * can thus leave without ending the game for the others.
+   */
+  #leave(state: BoardgameState<G>, playerID: string, { players, nowMs }: RulesContext): Outcome<G> {
+    const { bots } = this.#options
+    if (players.length < (bots ? 1 : 2)) return this.#forfeit(state, playerID, nowMs)
+    return this.#continue(withSeat(state, playerID, { holder: bots ? 'bot' : 'none' }), nowMs)
   }
 
   /**
@@ -230,7 +235,7 @@ class Adapter<G> {
    */
   #playAtRandom(scheduled: BoardgameState<G>, context: RulesContext): Outcome<G> {
     const state = { ...scheduled, botAtMs: null }
-    const bots = inRandomOrder(this.#activeSeats(state, { isBot: true }), context.random)
+    const bots = inRandomOrder(this.#awaited(state, 'bot'), context.random)
 
     for (const playerID of bots) {
       const actions = this.enumerate(this.#taskFor(state, playerID).position, playerID)
@@ -240,16 +245,16 @@ class Adapter<G> {
       }
     }
 
-    if (bots[0] !== undefined && this.#activeSeats(state, { isBot: false }).length === 0)
+    if (bots[0] !== undefined && this.#awaited(state, 'player').length === 0)
       return this.#forfeit(state, bots[0], context.nowMs)
-    return { state, timerAtMs: state.deadlineMs, task: null }
+    return { state, timerAtMs: state.clocks[0]?.deadlineMs ?? null, task: null }
   }
 
   /** Returns the task of the first bot that has something to do, or null if the bots play at random. */
   #nextTask(state: BoardgameState<G>): BotTask<G> | null {
     if (!this.#options.bots?.useTasks) return null
 
-    const task = this.#activeSeats(state, { isBot: true })
+    const task = this.#awaited(state, 'bot')
       .map((playerID) => this.#taskFor(state, playerID))
       .find(({ position, playerID }) => this.enumerate(position, playerID).length > 0)
     // A task that is too large would fail the previous player's move.
@@ -268,11 +273,22 @@ class Adapter<G> {
     action: Action | null | undefined,
     { random, nowMs }: RulesContext,
   ): Outcome<G> | undefined {
-    const step = this.#engine.apply(copy(state.position), playerID, Object(action), random)
+    let step: Step<G> | string
+    try {
+      step = this.#engine.apply(copy(state.position), playerID, Object(action), random)
+    } catch (error) {
+      // A timer that throws would pause the match for everyone.
+      // oxlint-disable-next-line no-console -- the rules' console is the server's log
+      console.error(
+        `${JSON.stringify(action)} threw when a bot or onTimeout played it for player ${playerID}.`,
+        error,
+      )
+      return undefined
+    }
     return typeof step === 'string' ? undefined : this.#advance(state, playerID, step, nowMs)
   }
 
-  #forfeit(state: BoardgameState<G>, playerID: string, nowMs: number): Outcome<G> {
+  #forfeit(state: BoardgameState<G>, playerID: string, nowMs: number): Accepted<G> {
     const { position, seats } = state
     const winner = seats.length === 2 ? String(1 - Number(playerID)) : undefined
     const gameover = this.#options.forfeit?.(contextOf(state, playerID)) ?? { forfeit: playerID, winner }
@@ -282,51 +298,43 @@ class Adapter<G> {
 
   #advance(state: BoardgameState<G>, playerID: string, step: Step<G>, nowMs: number): Outcome<G> {
     const log = this.#options.log ? logOf(state, playerID, step) : []
-    const { position } = step
-    const next = withSeat({ ...state, position }, playerID, { actedAt: position._stateID })
-    return { ...this.#continue(next, nowMs), log }
+    return { ...this.#continue({ ...state, position: step.position }, nowMs, playerID), log }
   }
 
   /** Ends the match, or says who must act next, and sets the timer and the task for that. */
-  #continue(state: BoardgameState<G>, nowMs: number): Exclude<Outcome<G>, { error: string }> {
+  #continue(state: BoardgameState<G>, nowMs: number, actorID?: string): Accepted<G> {
     const { G, ctx } = state.position
     const gameover =
       ctx.gameover === undefined ? this.#options.endIf?.({ G, ctx }) || undefined : ctx.gameover
-    if (gameover !== undefined)
-      return { state: { ...state, deadlineMs: null }, result: resultOf(state, gameover) }
+    if (gameover !== undefined) return { state: { ...state, clocks: [] }, result: resultOf(state, gameover) }
+
+    const [emptySeat] = this.#awaited(state, 'none')
+    if (emptySeat !== undefined) return this.#forfeit(state, emptySeat, nowMs)
 
     const task = this.#nextTask(state)
-    const playsAtRandom = !task && this.#activeSeats(state, { isBot: true }).length > 0
     // Another player's moves must not postpone a bot that is already waiting.
-    const botAtMs = playsAtRandom ? (state.botAtMs ?? nowMs + BOT_DELAY_MS) : null
+    const nextBotAtMs = Math.min(state.botAtMs ?? Infinity, nowMs + (task ? TASK_TIMEOUT_MS : BOT_DELAY_MS))
+    const botAtMs = this.#awaited(state, 'bot').length > 0 ? nextBotAtMs : null
 
-    const playerIDs = this.#activeSeats(state, { isBot: false })
-    const timed = { turn: `${ctx.turn} ${ctx.phase}`, playerIDs }
-    const deadlineMs = this.#deadlineMs(state, timed, nowMs)
-    const timerAtMs = Math.min(botAtMs ?? Infinity, deadlineMs ?? Infinity)
+    const { turnSeconds } = this.#options
+    const playerIDs = this.#awaited(state, 'player')
+    const clocks = turnSeconds
+      ? updateClocks(state.clocks, { ctx, playerIDs, actorID, deadlineMs: nowMs + turnSeconds * 1_000 })
+      : []
+    const timerAtMs = Math.min(botAtMs ?? Infinity, clocks[0]?.deadlineMs ?? Infinity)
 
     return {
-      state: { ...state, timed, deadlineMs, botAtMs },
+      state: { ...state, clocks, botAtMs },
       turn: playerIDs.flatMap((playerID) => seatOf(state, playerID).userId ?? []),
       timerAtMs: timerAtMs === Infinity ? null : timerAtMs,
       task,
     }
   }
 
-  /** When everyone acts at once, those who are done do not extend the time of the others. */
-  #deadlineMs(state: BoardgameState<G>, next: TimedTurn, nowMs: number): number | null {
-    const { turnSeconds } = this.#options
-    if (!turnSeconds || next.playerIDs.length === 0) return null
-
-    const { turn, playerIDs } = state.timed
-    const isSameTurn = next.turn === turn && next.playerIDs.every((playerID) => playerIDs.includes(playerID))
-    return (isSameTurn ? state.deadlineMs : null) ?? nowMs + turnSeconds * 1_000
-  }
-
-  #activeSeats(state: BoardgameState<G>, { isBot }: Pick<Seat, 'isBot'>): string[] {
+  #awaited(state: BoardgameState<G>, holder: Seat['holder']): string[] {
     return this.#engine
-      .activePlayers(state.position)
-      .filter((playerID) => seatOf(state, playerID).isBot === isBot)
+      .awaitedPlayers(state.position)
+      .filter((playerID) => seatOf(state, playerID).holder === holder)
   }
 }
 
@@ -349,7 +357,7 @@ function withSeat<G>(state: BoardgameState<G>, playerID: string, change: Partial
 }
 
 function userIdsOf({ seats }: BoardgameState): (string | null)[] {
-  return seats.map(({ userId, isBot }) => (isBot ? null : userId))
+  return seats.map(({ userId, holder }) => (holder === 'bot' ? null : userId))
 }
 
 function contextOf<G>(

@@ -26,7 +26,7 @@ export function botTask(createBot: () => Bot): (call: { readonly task: BotTask }
       const { action } = await createBot().play({ ...position, _undo: [], _redo: [] } as never, playerID)
       return action ? toAction(action) : null
     } catch (error) {
-      // A search runs the game's moves, which can throw on a view that lacks the secrets. So would a retry.
+      // A search runs the game's moves, which can throw on a view that lacks the secrets. A retry would throw again.
       // oxlint-disable-next-line no-console -- this runs in the studio's own server file
       console.error('The bot failed, so it plays at random.', error)
       return null

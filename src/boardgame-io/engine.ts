@@ -17,7 +17,7 @@ type EngineFunction = (...args: never[]) => unknown
 /** Your game object. Only the type of `G` is taken from it. */
 export type GameDefinition<G = unknown> = { readonly setup?: ((...args: never[]) => G) | undefined } | object
 
-/** An entry of the undo or redo stack. One that equals the current state stores only who made which move. */
+/** An entry of the undo or redo stack. If it equals the current state, only its player and move are stored. */
 interface Snapshot<G> extends Partial<Omit<Position<G>, '_stateID'>> {
   readonly playerID?: string | undefined
   readonly moveType?: string | undefined
@@ -128,6 +128,19 @@ export class Engine<G> {
     return playerIDs.filter((playerID) => this.game.flow.isPlayerActive(G, ctx, playerID))
   }
 
+  /**
+   * Returns the players whom the game is waiting for. Some games put the others in a stage without moves, which leaves
+   * them active. If no active player has a move, the game is waiting for an event from any of them.
+   */
+  awaitedPlayers(position: Position<G>): string[] {
+    const { moveNames, flow } = this.game
+    const active = this.activePlayers(position)
+    const movers = active.filter((playerID) =>
+      moveNames.some((name) => flow.getMove(position.ctx, name, playerID)),
+    )
+    return movers.length > 0 ? movers : active
+  }
+
   /** Returns the next position, or why the action is illegal. Plugins can modify `position` in either case. */
   apply(
     position: StoredPosition<G>,
@@ -138,7 +151,7 @@ export class Engine<G> {
     const reducerAction = this.#check(position, playerID, action)
     if (typeof reducerAction === 'string') return reducerAction
 
-    // The seed is drawn only if it is used. A move that has called `random` cannot explain why it was rejected.
+    // The seed is drawn only if it is used, because the server hides the error of a move that has called `random`.
     let seed: string | undefined
     const data = {
       get seed() {

@@ -30,11 +30,14 @@ export interface BoardgameOptions<G = unknown> {
    * Give any other move that reveals something `undoable: false`.
    */
   readonly undo?: number | undefined
-  /** The time for a turn. It starts again with each turn and phase, and whenever another player becomes active. */
+  /**
+   * The time that each active player has, unless their stage has no moves. It starts again with each turn, and when
+   * another player activates them or changes their stage.
+   */
   readonly turnSeconds?: number | undefined
   /**
-   * Returns what a player does when the time is up. It is called again until the time starts anew. If it returns no
-   * legal action, the player forfeits, which is also the default.
+   * Returns what a player does when their time is up. While the game keeps waiting for that player, it is called again,
+   * up to 20 times. If it returns no legal action, the player forfeits, which is also the default.
    */
   readonly onTimeout?: ((context: PlayerContext<G>) => Action | undefined) | undefined
   /**

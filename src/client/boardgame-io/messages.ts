@@ -45,7 +45,7 @@ export interface View<G = unknown, PlayerID = string | null> extends Position<G>
   readonly seats: readonly (string | null)[]
   /** Whether this player can act now. */
   readonly isActive: boolean
-  /** When the turn's time is up, or `null`. Compare it with `match.nowMs()`. */
+  /** When this player's time is up, or else another active player's, or `null`. Compare it with `match.nowMs()`. */
   readonly deadlineMs: number | null
 }
 

@@ -238,6 +238,47 @@ describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt, ai }) => {
       expect(match.turn).toEqual(['bob', 'cy'])
     })
 
+    const duel = {
+      moves: { wave() {} },
+      turn: {
+        activePlayers: { currentPlayer: 'play', others: 'wait' },
+        stages: { wait: { moves: {} } },
+      },
+    }
+    const setStages = (value: object) => ({ event: 'setActivePlayers', args: [{ value }] })
+
+    it('[BGIO-2506] does not run for a player whose stage has no moves', () => {
+      const match = start(duel, { turnSeconds: 10 })
+      match.move('ann', move('wave'))
+      expect(match.turn).toEqual(['ann'])
+
+      match.advance(10_000)
+      expect(match.result).toMatchObject({ winner: 'bob' })
+    })
+
+    it('[BGIO-2506] runs for a player who can only send an event', () => {
+      const match = start({}, { turnSeconds: 10, events: ['endTurn'] })
+      match.advance(10_000)
+      expect(match.result).toMatchObject({ winner: 'bob' })
+    })
+
+    it('[BGIO-2506] starts again for a player whose stage another player changes, but not for that player', () => {
+      const match = start(duel, { turnSeconds: 10, events: () => true })
+      match.move('ann', setStages({ 0: 'bid', 1: 'bid' }))
+      match.advance(9_000)
+      match.move('ann', setStages({ 0: 'vote', 1: 'vote' }))
+      match.move('bob', move('wave'))
+
+      const leftMs = (userId: string) => Number(match.view(userId).deadlineMs) - match.nowMs
+      expect(['ann', 'bob'].map(leftMs)).toEqual([1_000, 10_000])
+    })
+
+    it('[BGIO-2507] the player forfeits after 20 actions of onTimeout that do not end the turn', () => {
+      const match = start(workshop, { turnSeconds: 10, onTimeout: () => move('add', 1) })
+      match.advance(60_000)
+      expect([match.state.position.G.total, match.result]).toMatchObject([20, { winner: 'bob' }])
+    })
+
     it('[BGIO-2507] onTimeout acts for each player who is late', () => {
       const onTimeout = ({ playerID }: { playerID: string }) => move('bid', Number(playerID))
       const match = start(auction, { turnSeconds: 10, onTimeout }, THREE)
@@ -290,16 +331,19 @@ describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt, ai }) => {
       })
     })
 
-    it('[BGIO-2508] names no winner in a game for three', () => {
+    it('[BGIO-2508] ends a game for three only when it needs that seat, and names no winner', () => {
       const match = start(workshop, {}, THREE)
       match.leave('bob')
+      expect([match.result, match.view('ann').seats]).toEqual([undefined, THREE.players])
+
+      match.move('ann', move('finish'))
       expect(match.result).toEqual({ gameover: { forfeit: '1' }, seats: THREE.players, winner: null })
     })
 
     it('[BGIO-2508] ends with what the forfeit option returns', () => {
       const match = start(workshop, { forfeit: ({ playerID }) => ({ loser: playerID, winner: '2' }) }, THREE)
-      match.leave('bob')
-      expect(match.result).toMatchObject({ gameover: { loser: '1', winner: '2' }, winner: 'cy' })
+      match.leave('ann')
+      expect(match.result).toMatchObject({ gameover: { loser: '0', winner: '2' }, winner: 'cy' })
     })
 
     it('[BGIO-2508] gives the seat to a bot if the game has bots, until the last player leaves', () => {
@@ -395,6 +439,23 @@ describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt, ai }) => {
       },
     )
 
+    it('[BGIO-2509] pause before each of their moves', () => {
+      const match = start(workshop, { bots, enumerate: () => [move('add', 1)] }, ALONE)
+      match.move('ann', move('finish'))
+      match.advance(3 * BOT_DELAY_MS)
+      expect(match.state.position.G.total).toBe(3)
+    })
+
+    it('[BGIO-2510] give up after 20 actions that are illegal or throw', () => {
+      let attempts = 0
+      const game = { turn: { maxMoves: 1 }, moves: { pass() {}, crash: () => JSON.parse(`{${++attempts}`) } }
+      const match = start(game, { bots, enumerate: () => Array(50).fill(move('crash')) }, ALONE)
+      match.move('ann', move('pass'))
+
+      match.advance(BOT_DELAY_MS)
+      expect([match.result, attempts]).toMatchObject([{ winner: 'ann' }, 20])
+    })
+
     it('[BGIO-2510] are not blocked by another bot that has no legal action', () => {
       const enumerate = (_G: Auction, _ctx: unknown, playerID: string) => [
         move('bid', playerID === '3' ? 1 : 'all'),
@@ -418,9 +479,10 @@ describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt, ai }) => {
       const match = startAtBotsTurn()
       expect(match.task).toMatchObject({ playerID: '1', position: { G: { total: 0 }, _stateID: 1 } })
       expect(JSON.stringify(match.task)).not.toContain('trap')
-      expect(match.timerAtMs).toBeUndefined()
 
+      match.advance(29_999)
       match.answer(move('add', 5))
+      expect(match.timerAtMs).toBe(match.nowMs + 30_000)
       expect(match.task).toMatchObject({ position: { G: { total: 5 } } })
       match.answer({ event: 'endTurn' })
       expect([match.task, match.turn]).toEqual([undefined, ['ann']])
@@ -430,6 +492,12 @@ describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt, ai }) => {
       const match = startAtBotsTurn()
       match.answer(answer as never)
       expect([match.turn, match.view('ann').G.total]).toEqual([['ann'], 0])
+    })
+
+    it('[BGIO-2511] play at random if no answer arrives for 30 seconds', () => {
+      const match = startAtBotsTurn()
+      match.advance(30_000)
+      expect(match.turn).toEqual(['ann'])
     })
 
     it('[BGIO-2511] play at random if the view is too large for a task', () => {

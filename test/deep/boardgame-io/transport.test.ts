@@ -1,11 +1,11 @@
 // Drives boardgame.io's own client. No player makes more than five moves in a test, because a sixth would have to wait.
 import { randomUUID } from 'node:crypto'
 import { setImmediate as nextTask } from 'node:timers/promises'
-import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
+import { afterAll, afterEach, beforeAll, describe, expect, it, jest } from '@jest/globals'
 import { type BoardgameRules, fromBoardgameIO } from '#src/boardgame-io/index.ts'
 import { gamemeshTransport, type MatchSource, type TransportOptions } from '#src/client/boardgame-io/index.ts'
 import { Emitter } from '#src/client/emitter.ts'
-import { connect, type GameSession, type Match } from '#src/client/index.ts'
+import { connect, GamemeshError, type GameSession, type Match } from '#src/client/index.ts'
 import { LocalGame } from '#src/local/index.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
@@ -299,6 +299,26 @@ describe.each(VERSIONS)('boardgame.io $name', (version) => {
     expect(board.getState()).toMatchObject({ isActive: false, isConnected: true })
     expect([board.getState().G, coinsOn(board)]).toEqual([{ total: 2, draws: [] }, {}])
     expect(board.matchData).toMatchObject([{ name: 'Ann' }, { name: 'Bob' }])
+  })
+
+  it('[BGIO-2517] matchData has no name for a player whose profile has an object there', () => {
+    const rules = fromBoardgameIO(version.engine, {})
+    const game = new LocalGame(rules, { players: [{ userId: 'eve', profile: { name: { not: 'text' } } }] })
+    const { matchData } = openBoard(version, game.seat('eve') as never, '0')
+    game.stop()
+    expect(matchData).toMatchObject([{ name: undefined }])
+  })
+
+  it('[BGIO-2517] reports a log that cannot be read, and still shows the state', async () => {
+    const seat = startLocalGame(version).seat('Ann')
+    jest.spyOn(seat, 'readLog').mockImplementation(() => {
+      throw new GamemeshError('forbidden', 'No log.', 403)
+    })
+    const failures: string[] = []
+    const board = openBoard(version, seat, '0', { onError: ({ code }) => void failures.push(code) })
+
+    await eventually('the error', () => failures.length > 0)
+    expect([failures, board.getState().isActive]).toEqual([['forbidden'], true])
   })
 
   it('[BGIO-2517] isConnected turns false when the session ends', async () => {
