@@ -27,7 +27,7 @@ const BOT_DELAY_MS = 300
 /** `enumerate` can list illegal actions. A bot tries this many before it gives up. */
 const MAX_BOT_ATTEMPTS = 20
 const MAX_TASK_BYTES = 4_096
-/** A task may never be answered, for example after 200 in a row. Its bot then plays at random. */
+/** A task's answer may never arrive, for example after 200 tasks in a row. Its bot then plays at random. */
 const TASK_TIMEOUT_MS = 30_000
 /** `onTimeout` can return actions that never end the turn, or the player can keep undoing them. */
 const MAX_TIMEOUTS = 20
