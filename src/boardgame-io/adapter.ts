@@ -21,6 +21,7 @@ import {
   type StoredPosition,
 } from './engine.ts'
 import type { BoardgameOptions, PlayerContext } from './options.ts'
+import { byteLength, findOverflow } from './size-limits.ts'
 
 /** Lets the players see each of a bot's moves. */
 const BOT_DELAY_MS = 300
@@ -42,7 +43,7 @@ export interface BoardgameState<G = unknown> {
   readonly position: StoredPosition<G>
   /** By `playerID`. */
   readonly seats: readonly Seat[]
-  /** The running turn timers. The first one runs out first. */
+  /** The turn timers. One runs only while the game is waiting for its seat. */
   readonly clocks: readonly Clock[]
   /** When a bot next plays at random. */
   readonly botAtMs: number | null
@@ -57,7 +58,10 @@ interface Seat {
 
 /** The `result` of a match. */
 export interface BoardgameResult {
-  /** The game's `ctx.gameover`, or what the `endIf` option returned. */
+  /**
+   * The game's `ctx.gameover`, or what the `endIf` option returned. It is `{ aborted: 'time' }` if several players ran
+   * out of time, and `{ aborted: 'size' }` if the game outgrew a size limit.
+   */
   readonly gameover: unknown
   /** The user ID in each seat, by `playerID`, or `null` if a bot finished the game there. */
   readonly seats: readonly (string | null)[]
@@ -132,17 +136,27 @@ class Adapter<G> {
     const position = this.#engine.start(seats.length, setupData(context), random)
     if (typeof position === 'string') return { error: position }
 
-    return this.#continue({ position, seats, clocks: [], botAtMs: null }, nowMs)
+    const outcome = this.#continue({ position, seats, clocks: [], botAtMs: null }, nowMs)
+    const overflow = this.#findOverflow(outcome, context)
+    if (overflow) throw new RangeError(`The match cannot start, because ${overflow}`)
+    return outcome
   }
 
   reduce(state: BoardgameState<G>, event: Event<G>, context: RulesContext): Outcome<G> {
+    // Plugins change their data in place, and an aborted match needs the state from before the event.
+    const outcome = this.#handle(copy(state), event, context)
+    const overflow = 'error' in outcome ? undefined : this.#findOverflow(outcome, context)
+    return overflow ? this.#abort(state, 'size', overflow, context.nowMs) : outcome
+  }
+
+  #handle(state: BoardgameState<G>, event: Event<G>, context: RulesContext): Outcome<G> {
     switch (event.type) {
       case 'move':
         return this.#move(state, playerIDOf(state, event.userId), Object(event.move), context)
-      case 'timer': {
-        const late = state.clocks.find(({ deadlineMs }) => context.nowMs >= deadlineMs)
-        return late ? this.#timeOut(state, late, context) : this.#playAtRandom(state, context)
-      }
+      case 'timer':
+        return playerClocks(state).some(({ deadlineMs }) => context.nowMs >= deadlineMs)
+          ? this.#timeOut(state, context)
+          : this.#playAtRandom(state, context)
       case 'answer':
         return (
           this.#tryAction({ ...state, botAtMs: null }, event.task.playerID, event.answer, context) ??
@@ -160,7 +174,8 @@ class Adapter<G> {
   view<PlayerID extends string | null>(state: BoardgameState<G>, playerID: PlayerID): View<G, PlayerID> {
     const isActive = playerID !== null && this.#engine.activePlayers(state.position).includes(playerID)
     const position = this.#engine.view(state.position, playerID)
-    const clock = state.clocks.find((one) => one.playerID === playerID) ?? state.clocks[0]
+    const clocks = playerClocks(state)
+    const clock = clocks.find((one) => one.playerID === playerID) ?? clocks[0]
     return { ...position, playerID, seats: userIdsOf(state), isActive, deadlineMs: clock?.deadlineMs ?? null }
   }
 
@@ -205,18 +220,26 @@ class Adapter<G> {
     return { state: withSeat(state, sender, { chatBytes }), log: [{ data: { sender, payload } }] }
   }
 
-  #timeOut(state: BoardgameState<G>, late: Clock, context: RulesContext): Outcome<G> {
-    const { playerID, timeouts } = late
-    if (timeouts >= MAX_TIMEOUTS) return this.#forfeit(state, playerID, context.nowMs)
+  /**
+   * Some games keep a player active who is only waiting, for example so that they can resign. From `ctx`, that player
+   * looks like one who is late. So a seat forfeits only if it is the only late one, and certainly had to act.
+   */
+  #timeOut(state: BoardgameState<G>, context: RulesContext): Outcome<G> {
+    const { onTimeout, mustAct } = this.#options
+    const running = state.clocks.filter(({ stage }) => stage !== null)
+    const late = running.filter(({ deadlineMs }) => context.nowMs >= deadlineMs)
 
-    const action = this.#options.onTimeout?.(contextOf(copy(state), playerID))
-    const clocks = state.clocks.map((clock) =>
-      clock === late ? { ...clock, timeouts: timeouts + 1 } : clock,
-    )
-    return (
-      this.#tryAction({ ...state, clocks }, playerID, action, context) ??
-      this.#forfeit(state, playerID, context.nowMs)
-    )
+    for (const clock of late.filter(({ timeouts }) => timeouts < MAX_TIMEOUTS)) {
+      const action = onTimeout?.(contextOf(copy(state), clock.playerID))
+      const clocks = state.clocks.map((one) => (one === clock ? { ...one, timeouts: one.timeouts + 1 } : one))
+      const outcome = this.#tryAction({ ...state, clocks }, clock.playerID, action, context)
+      if (outcome) return outcome
+    }
+
+    const [suspect, ...others] = mustAct ? late : running
+    return suspect && others.length === 0
+      ? this.#forfeit(state, suspect.playerID, context.nowMs)
+      : this.#abort(state, 'time', SEVERAL_LATE, context.nowMs)
   }
 
   /**
@@ -247,7 +270,7 @@ class Adapter<G> {
 
     if (bots[0] !== undefined && this.#awaited(state, 'player').length === 0)
       return this.#forfeit(state, bots[0], context.nowMs)
-    return { state, timerAtMs: state.clocks[0]?.deadlineMs ?? null, task: null }
+    return { state, timerAtMs: timerOf(state), task: null }
   }
 
   /** Returns the task of the first bot that has something to do, or null if the bots play at random. */
@@ -288,12 +311,29 @@ class Adapter<G> {
     return typeof step === 'string' ? undefined : this.#advance(state, playerID, step, nowMs)
   }
 
+  #findOverflow({ state, result }: Accepted<G>, { maxStateBytes }: RulesContext): string | undefined {
+    const computeViews = () =>
+      state.seats.flatMap(({ holder }, seat) => {
+        try {
+          return holder === 'player' ? this.view(copy(state), String(seat)) : []
+        } catch {
+          // The server reports this error when it computes the view. It must not fail another player's move.
+          return []
+        }
+      })
+    return findOverflow({ state, result, computeViews }, maxStateBytes)
+  }
+
   #forfeit(state: BoardgameState<G>, playerID: string, nowMs: number): Accepted<G> {
-    const { position, seats } = state
-    const winner = seats.length === 2 ? String(1 - Number(playerID)) : undefined
+    const winner = state.seats.length === 2 ? String(1 - Number(playerID)) : undefined
     const gameover = this.#options.forfeit?.(contextOf(state, playerID)) ?? { forfeit: playerID, winner }
-    const ended = { ...position, ctx: { ...position.ctx, gameover }, _stateID: position._stateID + 1 }
-    return this.#continue({ ...state, position: ended }, nowMs)
+    return this.#continue(withGameover(state, gameover), nowMs)
+  }
+
+  #abort(state: BoardgameState<G>, aborted: 'time' | 'size', reason: string, nowMs: number): Accepted<G> {
+    // oxlint-disable-next-line no-console -- the rules' console is the server's log
+    console.error(`The match ended without a winner, because ${reason}`)
+    return this.#continue(withGameover(state, { aborted }), nowMs)
   }
 
   #advance(state: BoardgameState<G>, playerID: string, step: Step<G>, nowMs: number): Outcome<G> {
@@ -317,29 +357,50 @@ class Adapter<G> {
     const botAtMs = this.#awaited(state, 'bot').length > 0 ? nextBotAtMs : null
 
     const { turnSeconds } = this.#options
-    const playerIDs = this.#awaited(state, 'player')
     const clocks = turnSeconds
-      ? updateClocks(state.clocks, { ctx, playerIDs, actorID, deadlineMs: nowMs + turnSeconds * 1_000 })
+      ? updateClocks(state.clocks, ctx, this.#awaited(state), actorID, nowMs + turnSeconds * 1_000)
       : []
-    const timerAtMs = Math.min(botAtMs ?? Infinity, clocks[0]?.deadlineMs ?? Infinity)
+    const next = { ...state, clocks, botAtMs }
 
     return {
-      state: { ...state, clocks, botAtMs },
-      turn: playerIDs.flatMap((playerID) => seatOf(state, playerID).userId ?? []),
-      timerAtMs: timerAtMs === Infinity ? null : timerAtMs,
+      state: next,
+      turn: this.#awaited(state, 'player').flatMap((playerID) => seatOf(state, playerID).userId ?? []),
+      timerAtMs: timerOf(next),
       task,
     }
   }
 
-  #awaited(state: BoardgameState<G>, holder: Seat['holder']): string[] {
-    return this.#engine
-      .awaitedPlayers(state.position)
-      .filter((playerID) => seatOf(state, playerID).holder === holder)
+  /** If `mustAct` names nobody, it is ignored, because the match would otherwise have no timer. */
+  #awaited(state: BoardgameState<G>, holder?: Seat['holder']): string[] {
+    const active = this.#engine.awaitedPlayers(state.position)
+    const named = active.filter((playerID) => this.#options.mustAct?.(contextOf(state, playerID)))
+    const awaited = named.length > 0 ? named : active
+    return holder ? awaited.filter((playerID) => seatOf(state, playerID).holder === holder) : awaited
   }
 }
 
 const NO_ENUMERATE =
   'Bots and playtests need "ai.enumerate" in the game, or the "enumerate" option of fromBoardgameIO.'
+
+const SEVERAL_LATE =
+  'the time ran out while the game was waiting for several players. If some of them did not have to act, set the "mustAct" option of fromBoardgameIO.'
+
+/** Returns the running clocks, except those of bots, which only show that the game is waiting for them too. */
+function playerClocks(state: BoardgameState): Clock[] {
+  return state.clocks.filter(
+    ({ playerID, stage }) => stage !== null && seatOf(state, playerID).holder === 'player',
+  )
+}
+
+function timerOf(state: BoardgameState): number | null {
+  const atMs = Math.min(state.botAtMs ?? Infinity, ...playerClocks(state).map(({ deadlineMs }) => deadlineMs))
+  return atMs === Infinity ? null : atMs
+}
+
+function withGameover<G>({ position, ...state }: BoardgameState<G>, gameover: unknown): BoardgameState<G> {
+  const ctx = { ...position.ctx, gameover }
+  return { ...state, position: { ...position, ctx, _stateID: position._stateID + 1 } }
+}
 
 function playerIDOf({ seats }: BoardgameState, userId: string): string {
   const seat = seats.findIndex((one) => one.userId === userId)
@@ -392,9 +453,4 @@ function resultOf(state: BoardgameState, gameover: unknown): BoardgameResult {
     seats,
     winner: seats.find((_, seat) => winner === seat || winner === String(seat)) ?? null,
   }
-}
-
-/** The rules have neither `Buffer` nor `TextEncoder`. */
-function byteLength(value: unknown): number {
-  return encodeURI(JSON.stringify(value)).replace(/%../g, '.').length
 }

@@ -46,7 +46,10 @@ interface ReducerAction {
 
 interface ReducerState<G> extends StoredPosition<G> {
   readonly deltalog?: readonly GameLogEntry[]
-  readonly transients?: { readonly error?: unknown }
+  readonly transients?: {
+    /** Has a payload if a plugin has rejected the action. */
+    readonly error?: { readonly payload?: { readonly plugin: string; readonly message: string } }
+  }
 }
 
 /** The game, with the defaults and helpers that `ProcessGameConfig` adds. */
@@ -152,19 +155,19 @@ export class Engine<G> {
     if (typeof reducerAction === 'string') return reducerAction
 
     // The seed is drawn only if it is used, because the server hides the error of a move that has called `random`.
+    // It is not enumerable, so a move that copies or serializes its context does not use it.
     let seed: string | undefined
-    const data = {
-      get seed() {
-        return (seed ??= newSeed(random))
-      },
-    }
+    const data = Object.defineProperty({}, 'seed', { get: () => (seed ??= newSeed(random)) })
     const { G, ctx, plugins, _undo } = position
     const undo = _undo.map((entry) => (entry.ctx ? entry : { ...entry, ...copy({ G, ctx, plugins }) }))
     const next = this.#reducer(
       { ...position, plugins: { ...plugins, random: { data } }, _undo: undo },
       reducerAction,
     )
-    if (next.transients?.error) return 'That is not allowed now.'
+    const error = next.transients?.error
+    if (error?.payload?.plugin === 'events') throw misusedEvent(error.payload.message)
+    // boardgame.io has printed its reason, which can contain secrets.
+    if (error) return 'That is not allowed now.'
 
     // Undoing a draw would let the player draw again.
     const undoDepth = seed === undefined ? this.#undoDepth : 0
@@ -217,6 +220,16 @@ export class Engine<G> {
 }
 
 const STALE = 'The game has changed since you saw it.'
+
+/**
+ * The game has called an event where boardgame.io forbids it, such as in `endIf`. That is a bug in the game, and not an
+ * illegal move. `message` is an explanation, followed by the stack trace of that call.
+ */
+function misusedEvent(message: string): Error {
+  const [explanation = '', stack] = message.split('\nError: Events Plugin Error')
+  const error = new Error(`boardgame.io rejected an event of the game: ${explanation.replaceAll('\n', ' ')}`)
+  return stack ? Object.assign(error, { stack: `${String(error)}${stack}` }) : error
+}
 
 /** Returns an entry of the log as the other players may see it. */
 export function redact({ redact: isSecret, ...entry }: GameLogEntry): GameLogEntry {

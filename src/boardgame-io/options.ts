@@ -31,13 +31,20 @@ export interface BoardgameOptions<G = unknown> {
    */
   readonly undo?: number | undefined
   /**
-   * The time that each active player has, unless their stage has no moves. It starts again with each turn, and when
-   * another player activates them or changes their stage.
+   * The time for each decision. A new one begins when the game starts to wait for a player, or waits for them in
+   * another turn or stage. Within a turn, a player's own actions restart their time at most five times in a row.
    */
   readonly turnSeconds?: number | undefined
   /**
+   * Says whether the game is waiting for an active player. Set it if players stay active while they wait, for example
+   * so that they can resign. By default, the game waits for every active player whose stage has moves. Only those
+   * seats have a timer, are played by bots, and are listed in the match's `turn`, which every player sees.
+   */
+  readonly mustAct?: ((context: PlayerContext<G>) => boolean) | undefined
+  /**
    * Returns what a player does when their time is up. While the game keeps waiting for that player, it is called again,
-   * up to 20 times. If it returns no legal action, the player forfeits, which is also the default.
+   * up to 20 times. If it returns no legal action, the player forfeits, which is also the default. If several players
+   * are late, and it returns no legal action for any of them, the match ends without a winner.
    */
   readonly onTimeout?: ((context: PlayerContext<G>) => Action | undefined) | undefined
   /**

@@ -2,33 +2,24 @@ import { describe, expect, it } from '@jest/globals'
 import {
   type Action,
   type BoardgameOptions,
-  type BoardgameRules,
   botTask,
   fromBoardgameIO,
   type GameDefinition,
 } from '#src/boardgame-io/index.ts'
-import { type MatchOptions, TestMatch } from '#src/testing/test-match.ts'
-import { directRules } from '#support/direct-rules.ts'
 import { type Auction, auction, type Context, relay, type Workshop, workshop } from './games.ts'
+import { ALONE, move, starterFor, THREE } from './matches.ts'
 import { NEWEST, silenceConsole, VERSIONS } from './versions.ts'
 
 const BOT_DELAY_MS = 300
-const THREE = { players: ['ann', 'bob', 'cy'] }
-const ALONE = { players: ['ann'] }
 const UNDO = { history: 'undo' } as const
 const NOT_NOW = 'That is not allowed now.'
 const NO_EVENT = 'You cannot send that event.'
 
-const move = (name: string, ...args: unknown[]) => ({ move: name, args })
-
 silenceConsole()
 
-describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt, ai }) => {
-  function start<G>(game: GameDefinition<G>, options?: BoardgameOptions<G>, setup?: Partial<MatchOptions>) {
-    const rules = fromBoardgameIO(engine, adapt(game), options)
-    const module = { ...directRules(rules), listMoves: undefined, leakCheck: undefined }
-    return new TestMatch<BoardgameRules<G>>(module, { players: ['ann', 'bob'], ...setup })
-  }
+describe.each(VERSIONS)('boardgame.io $name', (version) => {
+  const { adapt, ai } = version
+  const start = starterFor(version)
 
   describe('events', () => {
     it.each(['endGame', 'endTurn', 'setPhase'])('[BGIO-2501] a player cannot send %s by default', (event) => {
@@ -189,131 +180,21 @@ describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt, ai }) => {
       expect(match.view('ann').G).toEqual({ total: 1, draws: [expect.any(Number)] })
     })
 
+    it('[BGIO-2505] takes back a move that has serialized its context, which reveals no seed', () => {
+      const remember = ({ random }: Context<never>) => ({ note: JSON.stringify(random) })
+      const match = start({ setup: () => ({ note: '' }), moves: { remember } }, { undo: 1 })
+      match.move('ann', move('remember'))
+      expect(match.view('ann').G.note).not.toContain('seed')
+
+      match.move('ann', UNDO)
+      expect(match.view('ann').G.note).toBe('')
+    })
+
     it('[BGIO-2505] is rejected while another player is active', () => {
       const match = start(relay, { undo: 5, events: () => true })
       match.move('ann', { event: 'setActivePlayers', args: [{ all: 'run' }] })
       expect(() => match.move('ann', UNDO)).toThrow('while other players are active')
     })
-  })
-
-  describe('the turn timer', () => {
-    it('[BGIO-2506] is off by default', () => {
-      expect(start(workshop).timerAtMs).toBeUndefined()
-    })
-
-    it("[BGIO-2506] starts with each turn, and the player's own moves do not extend it", () => {
-      const match = start(workshop, { turnSeconds: 10, chat: true })
-      match.advance(9_000)
-      match.move('ann', move('finish'))
-      const deadlineMs = match.nowMs + 10_000
-
-      match.advance(9_999)
-      match.move('bob', move('add', 1))
-      match.move('bob', { chat: 'Wait!' })
-      expect([match.result, match.view('ann').deadlineMs]).toEqual([undefined, deadlineMs])
-
-      match.advance(1)
-      expect(match.result).toMatchObject({ gameover: { forfeit: '1', winner: '0' }, winner: 'ann' })
-    })
-
-    it('[BGIO-2506] starts again when the same player gets another turn', () => {
-      const match = start(workshop, { turnSeconds: 10 }, ALONE)
-      match.advance(9_000)
-      match.move('ann', move('finish'))
-      expect(match.timerAtMs).toBe(match.nowMs + 10_000)
-    })
-
-    it('[BGIO-2506] starts again when another player becomes active, but not when one is done', () => {
-      const match = start(auction, { turnSeconds: 10 }, THREE)
-      const secondsLeftAfter = (userId: string, action: Action) => {
-        match.advance(1_000)
-        match.move(userId, action)
-        return (Number(match.timerAtMs) - match.nowMs) / 1_000
-      }
-
-      expect(secondsLeftAfter('ann', move('bid', 3))).toBe(9)
-      expect(secondsLeftAfter('bob', move('bid', 2))).toBe(8)
-      expect(secondsLeftAfter('cy', move('bid', 1))).toBe(10)
-      expect(secondsLeftAfter('ann', move('attack'))).toBe(10)
-      expect(match.turn).toEqual(['bob', 'cy'])
-    })
-
-    const duel = {
-      moves: { wave() {} },
-      turn: {
-        activePlayers: { currentPlayer: 'play', others: 'wait' },
-        stages: { wait: { moves: {} } },
-      },
-    }
-    const setStages = (value: object) => ({ event: 'setActivePlayers', args: [{ value }] })
-
-    it('[BGIO-2506] does not run for a player whose stage has no moves', () => {
-      const match = start(duel, { turnSeconds: 10 })
-      match.move('ann', move('wave'))
-      expect(match.turn).toEqual(['ann'])
-
-      match.advance(10_000)
-      expect(match.result).toMatchObject({ winner: 'bob' })
-    })
-
-    it('[BGIO-2506] runs for a player who can only send an event', () => {
-      const match = start({}, { turnSeconds: 10, events: ['endTurn'] })
-      match.advance(10_000)
-      expect(match.result).toMatchObject({ winner: 'bob' })
-    })
-
-    it('[BGIO-2506] starts again for a player whose stage another player changes, but not for that player', () => {
-      const match = start(duel, { turnSeconds: 10, events: () => true })
-      match.move('ann', setStages({ 0: 'bid', 1: 'bid' }))
-      match.advance(9_000)
-      match.move('ann', setStages({ 0: 'vote', 1: 'vote' }))
-      match.move('bob', move('wave'))
-
-      const leftMs = (userId: string) => Number(match.view(userId).deadlineMs) - match.nowMs
-      expect(['ann', 'bob'].map(leftMs)).toEqual([1_000, 10_000])
-    })
-
-    it('[BGIO-2507] the player forfeits after 20 actions of onTimeout that do not end the turn', () => {
-      const match = start(workshop, { turnSeconds: 10, onTimeout: () => move('add', 1) })
-      match.advance(60_000)
-      expect([match.state.position.G.total, match.result]).toMatchObject([20, { winner: 'bob' }])
-    })
-
-    it('[BGIO-2507] onTimeout acts for each player who is late', () => {
-      const onTimeout = ({ playerID }: { playerID: string }) => move('bid', Number(playerID))
-      const match = start(auction, { turnSeconds: 10, onTimeout }, THREE)
-      match.move('bob', move('bid', 7))
-
-      match.advance(11_000)
-      expect(match.state.position).toMatchObject({ G: { bids: [0, 7, 2] }, ctx: { phase: 'play' } })
-      expect(match.result).toBeUndefined()
-    })
-
-    it('[BGIO-2507] if the players stay active after they move, the one who has not moved forfeits', () => {
-      const game = { turn: { activePlayers: { all: 'any' } }, moves: { wave() {} } }
-      const match = start(game, { turnSeconds: 10 })
-      match.move('ann', move('wave'))
-
-      match.advance(10_000)
-      expect(match.result).toMatchObject({ winner: 'ann' })
-    })
-
-    it('[BGIO-2507] onTimeout can send an event that players cannot', () => {
-      const match = start(workshop, { turnSeconds: 10, onTimeout: () => ({ event: 'endTurn' }) })
-      match.advance(10_000)
-      expect([match.turn, match.timerAtMs]).toEqual([['bob'], match.nowMs + 10_000])
-    })
-
-    it.each([undefined, move('add', 13), { event: 'toString' }])(
-      '[BGIO-2507] the player forfeits, and nothing else changes, if onTimeout returns %j',
-      (action) => {
-        const match = start(workshop, { turnSeconds: 10, onTimeout: () => action })
-        match.advance(10_000)
-
-        expect(match.result).toMatchObject({ winner: 'bob' })
-        expect(match.state.position.plugins['purse']).toEqual({ data: {} })
-      },
-    )
   })
 
   describe('leaving', () => {

@@ -1,11 +1,13 @@
 // Loads the adapter and boardgame.io through the server's bundler and sandbox.
 import { expect, it } from '@jest/globals'
 import type { BoardgameRules } from '#src/boardgame-io/index.ts'
+import { connect } from '#src/client/index.ts'
 import { startMatch } from '#src/testing/index.ts'
 import { loadTestRules } from '#src/testing/load-rules.ts'
 import { runPlaytest } from '#src/testing/playtest/playtest.ts'
+import { ProcessCluster } from '#support/cluster.ts'
 import type { Auction } from './games.ts'
-import { NEWEST, OLDEST, writeRules } from './versions.ts'
+import { NEWEST, OLDEST, VERSIONS, writeRules } from './versions.ts'
 
 const QUEUE = {
   teams: 2,
@@ -23,6 +25,16 @@ const OPTIONS = `{
 const LEAKY_AUCTION = `{
   ...auction,
   playerView: (context) => ({ ...auction.playerView(context), isNextCardHigh: context.G.deck[0] > 10 }),
+}`
+const GROWING_WORKSHOP = `{
+  ...workshop,
+  moves: { finish: ({ G }) => void G.draws.push(...Array(500).fill(0.5)) },
+}`
+/** boardgame.io does not allow an event in `endIf`. */
+const BROKEN_WORKSHOP = `{ ...workshop, endIf: ({ ctx, events }) => void (ctx.numMoves > 0 && events.endGame()) }`
+const CENSORED_WORKSHOP = `{
+  ...workshop,
+  plugins: [{ name: 'censor', isInvalid: ({ G, ctx }) => ctx.turn > 1 && 'The trap is ' + G.trap }],
 }`
 
 function playtest(path: string) {
@@ -46,4 +58,44 @@ it('[BGIO-2516] a game plays to its end in the sandbox, and a playtest finds no 
 it('[BGIO-2516] a playtest finds a leak in playerView through the secrets option', async () => {
   const { findings } = await playtest(writeRules(NEWEST, LEAKY_AUCTION, OPTIONS))
   expect(findings[0]?.message).toContain('isNextCardHigh')
+})
+
+it('[BGIO-2602] a playtest reports an honest game that outgrows the limit', async () => {
+  const { findings } = await playtest(writeRules(NEWEST, GROWING_WORKSHOP, '{ undo: 1 }'))
+  expect(findings[0]?.message).toMatch(/the state outgrew 16 KiB.*max_state_kib.*undo/)
+})
+
+it.each(VERSIONS)(
+  '[BGIO-2603] a playtest says why $name has rejected an event, even if a timer runs',
+  async (version) => {
+    const { findings } = await playtest(writeRules(version, BROKEN_WORKSHOP, '{ turnSeconds: 60 }'))
+    expect(findings[0]?.message).toMatch(
+      /^the move event failed: .*Events must be called from moves.*rules\.js:\d+/s,
+    )
+  },
+)
+
+it('[BGIO-2603] a playtest quotes the reason of a plugin that has rejected every move', async () => {
+  const { findings } = await playtest(writeRules(NEWEST, CENSORED_WORKSHOP, '{}'))
+  expect(findings[0]?.message).toMatch(/the game is stuck.*censor plugin.*The trap is 13/)
+})
+
+it('[BGIO-2603] a server logs the reason as one error, and the player does not get it', async () => {
+  const rules = writeRules(NEWEST, BROKEN_WORKSHOP, '{}')
+  await using cluster = new ProcessCluster({ LOG_LEVEL: 'warn' })
+  const server = await cluster.addServer({ MATCH_QUEUES: { solo: { teams: 1, team_size: 1, rules } } })
+  const session = await (await connect(server.url)).start<BoardgameRules>('ann')
+  try {
+    const match = await session.createLobby('solo')
+    await match.start()
+    for (let attempt = 0; attempt < 3; attempt++)
+      await expect(match.move({ move: 'finish' })).rejects.toThrow(
+        /^The rules of this game failed, and nothing was changed\.$/,
+      )
+  } finally {
+    session.disconnect()
+  }
+
+  await server.stop()
+  expect(server.log().match(/Events must be called from moves/g)).toHaveLength(1)
 })

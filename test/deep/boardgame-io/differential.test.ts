@@ -190,7 +190,14 @@ class Adapted {
     const userIds = Array.from({ length: numPlayers }, (_, seat) => String(seat))
     const players = userIds.map((userId) => ({ userId, team: 0, skill: 0, data: 0, profile: 0, ready: true }))
     this.#rules = fromBoardgameIO(version.engine, version.adapt(game), options)
-    this.#context = { players, queue: 'test', settings: setupData, previousSummary: null, nowMs: 0 }
+    this.#context = {
+      players,
+      queue: 'test',
+      settings: setupData,
+      previousSummary: null,
+      nowMs: 0,
+      maxStateBytes: 128 * 1_024,
+    }
     this.#logs = new Map(userIds.map((userId) => [userId, []]))
     this.reduce({ type: 'start' }, draws)
   }

@@ -72,12 +72,16 @@ export const OLDEST = load('boardgame.io-oldest', forOldest)
 export const NEWEST = load('boardgame.io', forNewest)
 export const VERSIONS = [OLDEST, NEWEST]
 
-/** boardgame.io prints every illegal action. */
-export function silenceConsole(): void {
+/** boardgame.io prints every illegal action. Returns a function that returns what the current test has printed. */
+export function silenceConsole(): () => string {
+  let lines: unknown[] = []
   beforeEach(() => {
-    for (const method of ['log', 'error'] as const) jest.spyOn(console, method).mockImplementation(() => {})
+    lines = []
+    for (const method of ['log', 'error'] as const)
+      jest.spyOn(console, method).mockImplementation((line) => void lines.push(line))
   })
   afterEach(() => void jest.restoreAllMocks())
+  return () => lines.join('\n')
 }
 
 /** Writes a rules module in which `game` has this source and can use `games.ts`. Returns the module's path. */

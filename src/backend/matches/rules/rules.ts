@@ -103,6 +103,8 @@ export interface RulesContext {
   readonly previousSummary: unknown
   /** The match time. It starts as the wall time, never decreases, and stands still during an outage. */
   readonly nowMs: number
+  /** The largest state that `reduce` can return, in bytes of JSON. It depends on the queue's `max_state_kib`. */
+  readonly maxStateBytes: number
   /**
    * Returns a number from 0 up to 1. Players can neither predict it nor change it by resending a move or reconnecting.
    */

@@ -39,6 +39,7 @@ function replay(previous: RulesMatch, events: GameState['events']) {
       queue: previous.queue,
       settings: null,
       previousSummary: null,
+      maxStateBytes: 16 * 1_024,
       nowMs,
       random,
     })

@@ -1,0 +1,138 @@
+import { describe, expect, it } from '@jest/globals'
+import { type BoardgameOptions, type BoardgameRules, fromBoardgameIO } from '#src/boardgame-io/index.ts'
+import type { Context } from './games.ts'
+import { move, startRules } from './matches.ts'
+import { silenceConsole, VERSIONS } from './versions.ts'
+
+interface Notebook {
+  notes: unknown[]
+}
+
+const ABORTED = { gameover: { aborted: 'size' }, seats: ['ann', 'bob'], winner: null }
+const PADDING = 'x'.repeat(2_000)
+const RAISED = { maxStateKib: 128 }
+
+/** Stores any argument. The players take turns. */
+const notebook = {
+  setup: (): Notebook => ({ notes: [] }),
+  moves: {
+    write: ({ G }: Context<Notebook>, note: unknown) => void G.notes.push(note),
+    mark: ({ G }: Context<Notebook>, index: number) => void (G.notes[index] = 1),
+    win: ({ G, events, playerID }: Context<Notebook>) =>
+      events.endGame({ winner: playerID, notes: [...G.notes] }),
+  },
+  turn: { maxMoves: 1 },
+}
+
+const printed = silenceConsole()
+
+describe.each(VERSIONS)('the size limits on boardgame.io $name', ({ engine, adapt }) => {
+  const rulesOf = (game: object, options?: BoardgameOptions<Notebook>) =>
+    fromBoardgameIO<Notebook>(engine, adapt({ ...notebook, ...game }), { turnSeconds: 10, ...options })
+
+  /** A test match throws where a server lets the match end, so this one does not get the result. */
+  function startAsServer(game: object = {}, options?: BoardgameOptions<Notebook>, setup = {}) {
+    const rules = rulesOf(game, options)
+    const reduce: BoardgameRules<Notebook>['reduce'] = (...args) => {
+      const outcome = rules.reduce(...args)
+      return 'error' in outcome || !outcome.result
+        ? outcome
+        : { ...outcome, result: [outcome.result] as never }
+    }
+    const match = startRules({ ...rules, reduce }, setup)
+    const getResult = () => (match.result as unknown[] | undefined)?.[0]
+
+    /** Both players write until the match ends, or for this many rounds. */
+    function play(annsNote: unknown, rounds = 3_000): void {
+      for (let count = 0; count < 2 * rounds && !match.result; count++)
+        match.move(
+          count % 2 === 0 ? 'ann' : 'bob',
+          move('write', count % 2 === 0 ? annsNote : 'An honest move.'),
+        )
+    }
+    return { match, getResult, play }
+  }
+
+  it.each([
+    ['large arguments', PADDING],
+    ['characters of several bytes', '€😀'.repeat(280)],
+    ['many small moves', 'x'.repeat(50)],
+  ])('[BGIO-2601] filling the state with %s ends the match without a winner', (_how, note) => {
+    const { match, getResult, play } = startAsServer()
+    play(note)
+
+    expect(getResult()).toEqual(ABORTED)
+    expect(match.view('bob').ctx.gameover).toEqual(ABORTED.gameover)
+    expect(printed()).toMatch(/without a winner, because the state outgrew 16 KiB.*max_state_kib.*"undo"/)
+  })
+
+  it("[BGIO-2601] no sparse array makes the opponent's move fail, however little room it leaves", () => {
+    const results = Array.from({ length: 200 }, (_, step) => {
+      const { match, getResult } = startAsServer()
+      match.move('ann', move('mark', 3_000 + step))
+      if (!match.result) match.move('bob', move('write', 'An honest move.'))
+      return JSON.stringify(getResult())
+    })
+    expect(new Set(results)).toEqual(new Set([undefined, JSON.stringify(ABORTED)]))
+  })
+
+  it('[BGIO-2601] a huge array that a plugin stores is neither serialized nor kept', () => {
+    const cells = { name: 'cells', setup: () => [], action: (data: 1[]) => Object.assign(data, { 4e9: 1 }) }
+    const { match, getResult } = startAsServer({ plugins: [cells] })
+    match.move('ann', { plugin: 'cells' })
+
+    expect([getResult(), match.state.position.plugins['cells']]).toEqual([ABORTED, { data: [] }])
+  })
+
+  it.each([
+    [16, {}],
+    [64, RAISED],
+  ])("[BGIO-2601] the match ends before the opponent's view exceeds %i KiB", (kib, setup) => {
+    const playerView = ({ G, playerID }: Context<Notebook>) => (playerID === '1' ? [G, G, G] : {})
+    const { getResult, play } = startAsServer({ playerView }, {}, setup)
+    play('x'.repeat(500))
+
+    expect(getResult()).toEqual(ABORTED)
+    expect(printed()).toContain(`a view outgrew ${kib} KiB`)
+  })
+
+  it('[BGIO-2601] a winning move whose result is too large ends the match without a winner', () => {
+    const { match, getResult, play } = startAsServer({}, {}, RAISED)
+    play(PADDING, 9)
+    match.move('ann', move('win'))
+
+    expect(getResult()).toEqual(ABORTED)
+    expect(printed()).toContain('the result outgrew 16 KiB')
+  })
+
+  it('[BGIO-2601] a game with large arguments can use the whole of a raised limit', () => {
+    const playerView = ({ G }: Context<Notebook>) => G.notes.at(-1)
+    const { match, play } = startAsServer({ playerView }, {}, RAISED)
+    play(PADDING, 63)
+
+    expect([match.result, match.view('ann').ctx.turn]).toEqual([undefined, 127])
+  })
+
+  it('[BGIO-2601] measuring the views neither changes the state nor fails a move', () => {
+    const playerView = ({ G }: Context<Notebook>) => {
+      if (G.notes.pop() === 'bug') throw new Error('The view has a bug.')
+      return {}
+    }
+    const { match } = startAsServer({
+      playerView,
+      moves: { write: (_: unknown, note: string) => ({ notes: [note] }) },
+    })
+    match.move('ann', move('write', 'secret'))
+
+    expect(match.state.position.G.notes).toEqual(['secret'])
+    expect(() => match.move('bob', move('write', 'bug'))).toThrow('view failed: The view has a bug.')
+  })
+
+  it('[BGIO-2602] a game that starts too large fails, and a test throws if it grows too large', () => {
+    const setup = () => ({ notes: ['x'.repeat(15_800)] })
+    expect(() => startRules(rulesOf({ setup }))).toThrow('cannot start, because the state outgrew 16 KiB')
+    expect(() => startRules(rulesOf({})).move('ann', move('mark', 4_000))).toThrow(
+      'the game outgrew a size limit',
+    )
+  })
+})
