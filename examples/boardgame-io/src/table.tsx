@@ -24,10 +24,16 @@ export function Table({ match, session, isConnected = true, onClose }: TableProp
     [match, session],
   )
   const leave = () => void match.leave().then(onClose, (error: Error) => alert(error.message))
+  // The board always names a winner, but a match can also be aborted, or expire.
+  const hasNoWinner = ended && ended.reason !== 'left' && !Object(state?.ctx.gameover).winner
 
   return (
     <>
-      {state && <Game matchID={match.id} playerID={state.playerID} />}
+      {hasNoWinner ? (
+        <p role="status">The match ended early, so nobody wins.</p>
+      ) : (
+        state && <Game matchID={match.id} playerID={state.playerID} />
+      )}
       {ended ? (
         <button onClick={onClose}>Back to the menu</button>
       ) : (

@@ -1,4 +1,6 @@
-import { rmSync } from 'node:fs'
+import { randomUUID } from 'node:crypto'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import type { Browser } from 'playwright-core'
 import { expectAccessible } from '#support/browser/accessibility.ts'
@@ -19,6 +21,7 @@ import { PHONE } from '#support/browser/cards-table.ts'
 import { serveExample } from '#support/browser/example-project.ts'
 import { shell, startServing } from '#support/browser/generated-game.ts'
 import { takeScreenshots } from '#support/browser/screenshots.ts'
+import { InProcessCluster } from '#support/cluster.ts'
 import { freePorts } from '#support/ports.ts'
 import { readProjectFile } from '#support/project-files.ts'
 
@@ -99,6 +102,34 @@ it('[BGIO-2533] a bot takes over from a player who leaves', async () => {
   await playUntil([stayer], ROUNDS)
   await sees(stayer, RESULT)
   expect(await readNames(stayer)).toEqual(['Vera', 'Computer'])
+})
+
+it('[BGIO-2624] an aborted match names no winner', async () => {
+  // The example's own rules always find a bid for a late player, and its state is small.
+  const rules = readFileSync(join(folder, 'rules.ts'), 'utf8')
+    .replace(/turnSeconds: \d+/, 'turnSeconds: 1')
+    .replace(/onTimeout: .*/, '')
+  writeFileSync(join(folder, 'aborting-rules.ts'), rules)
+  const duel = {
+    teams: 2,
+    team_size: 1,
+    latency_ms: [60_000, 60_000],
+    rules: join(folder, 'aborting-rules.ts'),
+  }
+  await using cluster = new InProcessCluster({
+    MATCH_QUEUES: { duel },
+    GAME_DIR: join(folder, 'dist'),
+    PLAYER_KEY: randomUUID(),
+    GUESTS: 'true',
+  })
+  const server = await cluster.addServer()
+
+  const pages = [await browser.newPage(), await browser.newPage(PHONE)]
+  for (const page of pages) await openMenu(page, server.url, 'Vera')
+  for (const page of pages) await click(page, 'Quick play')
+  for (const page of pages) await sees(page, 'The match ended early, so nobody wins.')
+  await takeScreenshots(pages, 'auction-aborted')
+  for (const page of pages) await page.close()
 })
 
 // Strict Mode mounts each component twice, and React prints its warnings, only in development.
