@@ -338,11 +338,16 @@ class Adapter<G> {
 
   #advance(state: BoardgameState<G>, playerID: string, step: Step<G>, nowMs: number): Outcome<G> {
     const log = this.#options.log ? logOf(state, playerID, step) : []
-    return { ...this.#continue({ ...state, position: step.position }, nowMs, playerID), log }
+    const { position, hasDrawn } = step
+    return { ...this.#continue({ ...state, position }, nowMs, { playerID, hasDrawn }), log }
   }
 
   /** Ends the match, or says who must act next, and sets the timer and the task for that. */
-  #continue(state: BoardgameState<G>, nowMs: number, actorID?: string): Accepted<G> {
+  #continue(
+    state: BoardgameState<G>,
+    nowMs: number,
+    actor?: { playerID: string; hasDrawn: boolean },
+  ): Accepted<G> {
     const { G, ctx } = state.position
     const gameover =
       ctx.gameover === undefined ? this.#options.endIf?.({ G, ctx }) || undefined : ctx.gameover
@@ -358,7 +363,7 @@ class Adapter<G> {
 
     const { turnSeconds } = this.#options
     const clocks = turnSeconds
-      ? updateClocks(state.clocks, ctx, this.#awaited(state), actorID, nowMs + turnSeconds * 1_000)
+      ? updateClocks(state.clocks, ctx, this.#awaited(state), actor, nowMs + turnSeconds * 1_000)
       : []
     const next = { ...state, clocks, botAtMs }
 

@@ -1,7 +1,8 @@
 // Suppose that everyone plays a card, and then votes. Ann plays last, with one second left, and still needs time to
 // vote. So every clock restarts when a new decision begins: the game starts to wait for a seat, or waits for it in
 // another turn or stage. Bob could use that to stall, by making an offer and withdrawing it. Once he has begun five
-// decisions in a row in one turn, his actions restart only the clocks of other seats that get a new decision.
+// decisions in a row, his actions therefore restart only the clocks of other seats that get a new decision. He cannot
+// withdraw a roll of the dice, so a decision that begins with one resets that count.
 import type { Ctx } from '../client/boardgame-io/messages.ts'
 
 const MAX_RESTARTS = 5
@@ -21,25 +22,24 @@ export interface Clock {
 /** Returns a clock for each seat that the game has waited for in this turn. A restarted one ends at `deadlineMs`. */
 export function updateClocks(
   previous: readonly Clock[],
-  ctx: Ctx,
+  { turn, activePlayers }: Ctx,
   awaitedIDs: readonly string[],
-  actorID: string | undefined,
+  actor: { readonly playerID: string; readonly hasDrawn: boolean } | undefined,
   deadlineMs: number,
 ): Clock[] {
-  const { turn, activePlayers } = ctx
-  const clocks = new Map(previous.filter((clock) => clock.turn === turn).map((one) => [one.playerID, one]))
+  const clocks = new Map(previous.filter((one) => one.turn === turn).map((one) => [one.playerID, one]))
   const stageOf = (id: string) => (awaitedIDs.includes(id) ? (activePlayers?.[id] ?? '') : null)
   const deciders = awaitedIDs.filter((id) => clocks.get(id)?.stage !== stageOf(id))
+  const actorClock = actor && clocks.get(actor.playerID)
 
-  const actorClock = clocks.get(actorID ?? '')
-  const restarts = actorClock ? actorClock.restarts + Number(deciders.length > 0) : 0
-  const restarted = restarts > MAX_RESTARTS ? deciders.filter((id) => id !== actorID) : awaitedIDs
-  for (const playerID of deciders.length > 0 ? restarted : [])
-    clocks.set(playerID, { playerID, turn, stage: null, deadlineMs, restarts: 0, timeouts: 0 })
+  let restarts = actorClock?.restarts ?? 0
+  if (deciders.length > 0) {
+    restarts = actorClock && !actor.hasDrawn ? restarts + 1 : 0
+    const restarted = restarts > MAX_RESTARTS ? deciders.filter((id) => id !== actor?.playerID) : awaitedIDs
+    for (const playerID of restarted)
+      clocks.set(playerID, { playerID, turn, stage: null, deadlineMs, restarts: 0, timeouts: 0 })
+  }
 
-  return [...clocks].map(([id, clock]) => ({
-    ...clock,
-    stage: stageOf(id),
-    restarts: id === actorID ? restarts : 0,
-  }))
+  const restartsOf = (id: string) => (id === actor?.playerID ? restarts : 0)
+  return [...clocks].map(([id, clock]) => ({ ...clock, stage: stageOf(id), restarts: restartsOf(id) }))
 }

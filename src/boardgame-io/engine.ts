@@ -37,6 +37,8 @@ interface GameLogEntry {
 export interface Step<G> {
   readonly position: StoredPosition<G>
   readonly deltalog: readonly GameLogEntry[]
+  /** Whether the action has used boardgame.io's `random`. */
+  readonly hasDrawn: boolean
 }
 
 interface ReducerAction {
@@ -170,8 +172,12 @@ export class Engine<G> {
     if (error) return 'That is not allowed now.'
 
     // Undoing a draw would let the player draw again.
-    const undoDepth = seed === undefined ? this.#undoDepth : 0
-    return { position: toStored(next, undoDepth), deltalog: next.deltalog ?? [] }
+    const hasDrawn = seed !== undefined
+    return {
+      position: toStored(next, hasDrawn ? 0 : this.#undoDepth),
+      deltalog: next.deltalog ?? [],
+      hasDrawn,
+    }
   }
 
   /** Applies the `playerView` of the game and of its plugins. */

@@ -32,7 +32,8 @@ export interface BoardgameOptions<G = unknown> {
   readonly undo?: number | undefined
   /**
    * The time for each decision. A new one begins when the game starts to wait for a player, or waits for them in
-   * another turn or stage. Within a turn, a player's own actions restart their time at most five times in a row.
+   * another turn or stage. Within a turn, a player's own actions restart their time at most five times in a row,
+   * unless they use `random`.
    */
   readonly turnSeconds?: number | undefined
   /**

@@ -28,6 +28,16 @@ const draft = {
   turn: { activePlayers: once('pick') },
 }
 
+/** A player rolls and picks for as long as they dare. */
+const pushYourLuck = {
+  moves: {
+    roll: ({ random, events }: Context<never>) => events.setStage(`pick from ${random.D6()}`),
+    pick: ({ events }: Context<never>) => events.setStage('roll'),
+    shake: ({ random }: Context<never>) => void random.D6(),
+    enter: ({ events }: Context<never>, stage: string) => events.setStage(stage),
+  },
+}
+
 interface Table {
   next: number
 }
@@ -142,6 +152,21 @@ describe.each(VERSIONS)('the turn timer on boardgame.io $name', (version) => {
 
     match.advance(8_000)
     expect(match.result).toMatchObject({ winner: 'bob' })
+  })
+
+  it('[BGIO-2506] restarts for any number of rolls and picks, but not for rolls that begin no decision', () => {
+    const match = start(pushYourLuck, TIMED)
+    for (let count = 0; count < 20; count++) {
+      match.advance(9_000)
+      match.move('ann', move(count % 2 === 0 ? 'roll' : 'pick'))
+    }
+    expect(match.result).toBeUndefined()
+
+    for (const stage of ['a', 'b', 'c', 'd', 'e']) {
+      match.advance(1_000)
+      for (const action of [move('shake'), move('enter', stage)]) match.move('ann', action)
+    }
+    expect(msLeft(match)[0]).toBe(9_000)
   })
 
   /** Ann uses up her restarts, and then all but one second of her time. */
