@@ -47,6 +47,8 @@ export interface BoardgameState<G = unknown> {
   readonly clocks: readonly Clock[]
   /** When a bot next plays at random. */
   readonly botAtMs: number | null
+  /** The `_stateID` after the last action of a seat that the game was waiting for. */
+  readonly awaitedActionID: number
 }
 
 interface Seat {
@@ -59,8 +61,8 @@ interface Seat {
 /** The `result` of a match. */
 export interface BoardgameResult {
   /**
-   * The game's `ctx.gameover`, or what the `endIf` option returned. It is `{ aborted: 'time' }` if several players ran
-   * out of time, and `{ aborted: 'size' }` if the game outgrew a size limit.
+   * The game's `ctx.gameover`, or what the `endIf` option returned. It is `{ aborted: 'time' }` if the time ran out
+   * while the game was waiting for several players, and `{ aborted: 'size' }` if the game outgrew a size limit.
    */
   readonly gameover: unknown
   /** The user ID in each seat, by `playerID`, or `null` if a bot finished the game there. */
@@ -136,7 +138,7 @@ class Adapter<G> {
     const position = this.#engine.start(seats.length, setupData(context), random)
     if (typeof position === 'string') return { error: position }
 
-    const outcome = this.#continue({ position, seats, clocks: [], botAtMs: null }, nowMs)
+    const outcome = this.#continue({ position, seats, clocks: [], botAtMs: null, awaitedActionID: 0 }, nowMs)
     const overflow = this.#findOverflow(outcome, context)
     if (overflow) throw new RangeError(`The match cannot start, because ${overflow}`)
     return outcome
@@ -193,8 +195,18 @@ class Adapter<G> {
           'You cannot send that event. The "events" option of fromBoardgameIO decides which are allowed.',
       }
 
-    const step = this.#engine.apply(state.position, playerID, move, random)
+    const action = this.#isUpToDate(state, playerID, move) ? { ...move, stateID: undefined } : move
+    const step = this.#engine.apply(state.position, playerID, action, random)
     return typeof step === 'string' ? { error: step } : this.#advance(state, playerID, step, nowMs)
+  }
+
+  /**
+   * boardgame.io rejects an action if the state has changed since its player saw it. While Bob must act, Ann could then
+   * sort her hand five times a second, until he loses on time. So the actions of a waiting player do not count.
+   */
+  #isUpToDate(state: BoardgameState<G>, playerID: string, { stateID = -1 }: Action): boolean {
+    const isRecent = stateID >= state.awaitedActionID && stateID < state.position._stateID
+    return isRecent && this.#options.mustAct !== undefined && this.#awaited(state).includes(playerID)
   }
 
   /** boardgame.io's own server accepts any event from an active player, even one that the game has turned off. */
@@ -222,7 +234,7 @@ class Adapter<G> {
 
   /**
    * Some games keep a player active who is only waiting, for example so that they can resign. From `ctx`, that player
-   * looks like one who is late. So a seat forfeits only if it is the only late one, and certainly had to act.
+   * looks like one who is late. So without `mustAct`, a seat forfeits only if the game is waiting for no other seat.
    */
   #timeOut(state: BoardgameState<G>, context: RulesContext): Outcome<G> {
     const { onTimeout, mustAct } = this.#options
@@ -236,9 +248,9 @@ class Adapter<G> {
       if (outcome) return outcome
     }
 
-    const [suspect, ...others] = mustAct ? late : running
-    return suspect && others.length === 0
-      ? this.#forfeit(state, suspect.playerID, context.nowMs)
+    const [first, ...others] = mustAct ? late : running
+    return first && others.length === 0
+      ? this.#forfeit(state, first.playerID, context.nowMs)
       : this.#abort(state, 'time', SEVERAL_LATE, context.nowMs)
   }
 
@@ -339,7 +351,10 @@ class Adapter<G> {
   #advance(state: BoardgameState<G>, playerID: string, step: Step<G>, nowMs: number): Outcome<G> {
     const log = this.#options.log ? logOf(state, playerID, step) : []
     const { position, hasDrawn } = step
-    return { ...this.#continue({ ...state, position }, nowMs, { playerID, hasDrawn }), log }
+    const awaitedActionID = this.#awaited(state).includes(playerID)
+      ? position._stateID
+      : state.awaitedActionID
+    return { ...this.#continue({ ...state, position, awaitedActionID }, nowMs, { playerID, hasDrawn }), log }
   }
 
   /** Ends the match, or says who must act next, and sets the timer and the task for that. */
@@ -377,9 +392,12 @@ class Adapter<G> {
 
   /** If `mustAct` names nobody, it is ignored, because the match would otherwise have no timer. */
   #awaited(state: BoardgameState<G>, holder?: Seat['holder']): string[] {
-    const active = this.#engine.awaitedPlayers(state.position)
-    const named = active.filter((playerID) => this.#options.mustAct?.(contextOf(state, playerID)))
-    const awaited = named.length > 0 ? named : active
+    const { mustAct, events } = this.#options
+    const named = this.#engine
+      .activePlayers(state.position)
+      .filter((playerID) => mustAct?.(contextOf(state, playerID)))
+    const awaited =
+      named.length > 0 ? named : this.#engine.awaitedPlayers(state.position, events !== undefined)
     return holder ? awaited.filter((playerID) => seatOf(state, playerID).holder === holder) : awaited
   }
 }
@@ -390,7 +408,7 @@ const NO_ENUMERATE =
 const SEVERAL_LATE =
   'the time ran out while the game was waiting for several players. If some of them did not have to act, set the "mustAct" option of fromBoardgameIO.'
 
-/** Returns the running clocks, except those of bots, which only show that the game is waiting for them too. */
+/** Returns the running clocks of the seats that players hold. A bot's clock sets no timer, and is not shown. */
 function playerClocks(state: BoardgameState): Clock[] {
   return state.clocks.filter(
     ({ playerID, stage }) => stage !== null && seatOf(state, playerID).holder === 'player',

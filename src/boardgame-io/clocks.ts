@@ -1,8 +1,8 @@
 // Suppose that everyone plays a card, and then votes. Ann plays last, with one second left, and still needs time to
 // vote. So every clock restarts when a new decision begins: the game starts to wait for a seat, or waits for it in
-// another turn or stage. Bob could use that to stall, by making an offer and withdrawing it. Once he has begun five
-// decisions in a row, his actions therefore restart only the clocks of other seats that get a new decision. He cannot
-// withdraw a roll of the dice, so a decision that begins with one resets that count.
+// another turn or stage. Bob could use that to stall, by making an offer and withdrawing it. After five restarts in
+// a row, his actions therefore restart only the clock of an opponent whose own decision is new. He cannot withdraw a
+// roll of the dice, so a decision that begins with one resets that count.
 import type { Ctx } from '../client/boardgame-io/messages.ts'
 
 const MAX_RESTARTS = 5
@@ -10,7 +10,7 @@ const MAX_RESTARTS = 5
 export interface Clock {
   readonly playerID: string
   readonly turn: number
-  /** The stage in which the game is waiting for the seat, or `null` while it is not. */
+  /** The seat's stage, or `''` if it has none. It is `null` while the game is not waiting for the seat. */
   readonly stage: string | null
   readonly deadlineMs: number
   /** How many decisions the seat has begun in this turn since another seat acted. */
@@ -29,13 +29,13 @@ export function updateClocks(
 ): Clock[] {
   const clocks = new Map(previous.filter((one) => one.turn === turn).map((one) => [one.playerID, one]))
   const stageOf = (id: string) => (awaitedIDs.includes(id) ? (activePlayers?.[id] ?? '') : null)
-  const deciders = awaitedIDs.filter((id) => clocks.get(id)?.stage !== stageOf(id))
+  const renewed = awaitedIDs.filter((id) => clocks.get(id)?.stage !== stageOf(id))
   const actorClock = actor && clocks.get(actor.playerID)
 
   let restarts = actorClock?.restarts ?? 0
-  if (deciders.length > 0) {
+  if (renewed.length > 0) {
     restarts = actorClock && !actor.hasDrawn ? restarts + 1 : 0
-    const restarted = restarts > MAX_RESTARTS ? deciders.filter((id) => id !== actor?.playerID) : awaitedIDs
+    const restarted = restarts > MAX_RESTARTS ? renewed.filter((id) => id !== actor?.playerID) : awaitedIDs
     for (const playerID of restarted)
       clocks.set(playerID, { playerID, turn, stage: null, deadlineMs, restarts: 0, timeouts: 0 })
   }

@@ -135,15 +135,19 @@ export class Engine<G> {
 
   /**
    * Returns the players whom the game is waiting for. Some games put the others in a stage without moves, which leaves
-   * them active. If no active player has a move, the game is waiting for an event from any of them.
+   * them active. If no active player has a move, the game is waiting for an event from any of them. If boards can send
+   * events, it may also be waiting for the current player to end the turn.
    */
-  awaitedPlayers(position: Position<G>): string[] {
+  awaitedPlayers(position: Position<G>, hasEvents: boolean): string[] {
     const { moveNames, flow } = this.game
     const active = this.activePlayers(position)
     const movers = active.filter((playerID) =>
       moveNames.some((name) => flow.getMove(position.ctx, name, playerID)),
     )
-    return movers.length > 0 ? movers : active
+    if (movers.length === 0) return active
+    return active.filter(
+      (playerID) => movers.includes(playerID) || (hasEvents && playerID === position.ctx.currentPlayer),
+    )
   }
 
   /** Returns the next position, or why the action is illegal. Plugins can modify `position` in either case. */
@@ -168,7 +172,7 @@ export class Engine<G> {
     )
     const error = next.transients?.error
     if (error?.payload?.plugin === 'events') throw misusedEvent(error.payload.message)
-    // boardgame.io has printed its reason, which can contain secrets.
+    // boardgame.io has printed its reason to the server's log. The player does not get it, because it can be secret.
     if (error) return 'That is not allowed now.'
 
     // Undoing a draw would let the player draw again.

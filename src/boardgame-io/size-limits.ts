@@ -1,7 +1,7 @@
 // Many games store a move's arguments without checking them. Suppose that Ann pads hers until the state is almost full.
-// Bob's ordinary move is then the one that exceeds the limit. If the server rejected it, Bob would lose on time, and so
-// he would if his view were too large to send. Nobody can tell who has filled the state, so the adapter checks these
-// limits before the server does, and ends such a match without a winner.
+// Bob's ordinary move is then the one that exceeds the limit. If the server rejected it, Bob would lose on time. He
+// would also lose if his view were too large to send. The adapter cannot tell who has filled the state, so it checks
+// these limits before the server does, and ends such a match without a winner.
 import { MAX_STATE_BYTES, MAX_VIEW_BYTES } from '../backend/matches/match-config.ts'
 
 /** Stays free while the match runs, so that `ctx.gameover` still fits. */
@@ -31,14 +31,17 @@ export function findOverflow({ state, result, computeViews }: Output, maxStateBy
     : `a view outgrew ${maxViewBytes / 1_024} KiB. Return less from playerView, or raise the queue's max_state_kib, which allows a view of up to ${MAX_VIEW_BYTES / 1_024} KiB.`
 }
 
-/** Stops early, because `cells[move] = 1` can create an array of any length. */
+/**
+ * Like the server, it also limits the number of values, including those that JSON omits. It stops early, because
+ * `cells[move] = 1` can create an array of any length.
+ */
 function fits(root: unknown, maxBytes: number): boolean {
-  let minBytes = 0
+  let valueCount = 0
   const json = JSON.stringify(root, (_key, value: unknown) => {
-    if (Array.isArray(value) || typeof value === 'string') minBytes += value.length
-    return minBytes > maxBytes ? undefined : value
+    valueCount += Array.isArray(value) && value.length > maxBytes ? value.length : 1
+    return valueCount > maxBytes ? undefined : value
   })
-  return minBytes <= maxBytes && utf8Length(json) <= maxBytes
+  return valueCount <= maxBytes && utf8Length(json) <= maxBytes
 }
 
 export function byteLength(value: unknown): number {

@@ -5,6 +5,7 @@ import { ALONE, move, starterFor, type startRules, THREE } from './matches.ts'
 import { silenceConsole, VERSIONS } from './versions.ts'
 
 const TIMED = { turnSeconds: 10 }
+const STALE = 'The game has changed since you saw it.'
 const ABORTED = { gameover: { aborted: 'time' }, winner: null }
 
 const once = (stage: string) => ({ all: stage, minMoves: 1, maxMoves: 1 })
@@ -145,6 +146,7 @@ describe.each(VERSIONS)('the turn timer on boardgame.io $name', (version) => {
     const match = start(duel, { ...TIMED, events: () => true })
     const timesLeft = Array.from({ length: 7 }, (_, index) => {
       match.advance(1_000)
+      match.move('ann', move('wave'))
       match.move('ann', setStages({ 0: `stage ${index}` }))
       return msLeft(match)[0]
     })
@@ -210,6 +212,8 @@ describe.each(VERSIONS)('the turn timer on boardgame.io $name', (version) => {
   ])('[BGIO-2507] a player who is late while the opponent still has time %s', (_title, options, result) => {
     const match = stall(options, {})
     match.move('ann', setStages({ 0: 'last', 1: 'defend' }))
+    expect(msLeft(match)).toEqual([1_000, 10_000])
+
     match.advance(1_000)
     expect(match.result).toMatchObject(result)
   })
@@ -250,11 +254,40 @@ describe.each(VERSIONS)('the turn timer on boardgame.io $name', (version) => {
     expect(printed()).toContain('"mustAct"')
   })
 
-  it('[BGIO-2507] a player does not forfeit while the game may be waiting for a bot', () => {
-    const match = start(openTable, { ...TIMED, bots: { seats: 2 }, enumerate: () => [] }, ALONE)
-    match.move('ann', move('play'))
+  it.each([{}, { mustAct: () => true }])(
+    '[BGIO-2507] a player does not forfeit while a bot is late too (%#)',
+    (options) => {
+      const match = start(openTable, { ...TIMED, ...options, bots: { seats: 2 }, enumerate: () => [] }, ALONE)
+      match.move('ann', move('play'))
+      match.advance(10_000)
+      expect(match.result).toMatchObject(ABORTED)
+    },
+  )
+
+  it.each([
+    ['without mustAct, nobody wins', {}, ABORTED],
+    [
+      'with mustAct, they forfeit',
+      { mustAct: ({ playerID }: PlayerContext) => playerID === '0' },
+      { winner: 'bob' },
+    ],
+    [
+      'mustAct can name them without the events option',
+      { events: undefined, mustAct: ({ playerID }: PlayerContext) => playerID === '0' },
+      { winner: 'bob' },
+    ],
+  ])('[BGIO-2507] if a player has no move left and does not end the turn: %s', (_title, options, result) => {
+    const stages = { done: { moves: {} }, wait: { moves: { resign() {} } } }
+    const game = { turn: { activePlayers: { currentPlayer: 'done', others: 'wait' }, stages } }
+    const match = start(game, { ...TIMED, events: ['endTurn'], ...options })
     match.advance(10_000)
-    expect(match.result).toMatchObject(ABORTED)
+    expect(match.result).toMatchObject(result)
+  })
+
+  it('[BGIO-2507] onTimeout cannot change the state through its argument', () => {
+    const match = start(workshop, { ...TIMED, onTimeout: ({ G }) => void G.draws.push(1) })
+    match.advance(10_000)
+    expect(match.state.position.G.draws).toEqual([])
   })
 
   const mustAct = ({ G, playerID }: PlayerContext<Table>) => playerID === String(G.next)
@@ -271,6 +304,17 @@ describe.each(VERSIONS)('the turn timer on boardgame.io $name', (version) => {
 
     match.advance(1)
     expect(match.result).toMatchObject({ gameover: { forfeit: '2' } })
+  })
+
+  it("[BGIO-2600] a waiting player's moves do not make those of the player who must act stale", () => {
+    const match = start(openTable, { ...TIMED, mustAct })
+    const seeing = (stateID: number) => ({ ...move('roll'), stateID })
+    for (const stateID of [0, 1, 2]) match.move('bob', seeing(stateID))
+    expect(() => match.move('bob', seeing(0))).toThrow(STALE)
+    expect(() => match.move('ann', seeing(4))).toThrow(STALE)
+
+    match.move('ann', seeing(0))
+    expect(() => match.move('ann', seeing(3))).toThrow(STALE)
   })
 
   it('[BGIO-2600] a bot acts only when mustAct names it, and shows no deadline', () => {

@@ -96,6 +96,40 @@ describe.each(VERSIONS)('the size limits on boardgame.io $name', ({ engine, adap
     expect(printed()).toContain(`a view outgrew ${kib} KiB`)
   })
 
+  it.each<[string, (note: unknown) => unknown]>([
+    ['bytes', (note: unknown) => [note, note]],
+    ['values that JSON omits', () => ({ rank: undefined, suit: undefined, id: undefined, owner: undefined })],
+  ])(
+    '[BGIO-2601] the opponent still has a view after the match has ended because of its %s',
+    (_what, show) => {
+      const playerView = ({ G }: Context<Notebook>) => G.notes.flat().map(show)
+      const { match, getResult } = startAsServer({ playerView, turn: {} })
+      while (!match.result)
+        match.move('ann', move('write', Array(match.view('bob')._stateID < 3 ? 850 : 1).fill(0)))
+
+      expect([getResult(), match.view('bob').ctx.gameover]).toEqual([ABORTED, ABORTED.gameover])
+    },
+  )
+
+  it("[BGIO-2601] a bot's view has no limit", () => {
+    const playerView = ({ playerID }: Context<Notebook>) => (playerID === '2' ? 'x'.repeat(20_000) : '')
+    const { match } = startAsServer({ playerView }, { bots: { seats: 3 }, enumerate: () => [] })
+    match.move('ann', move('write', 1))
+    expect(match.result).toBeUndefined()
+  })
+
+  it('[BGIO-2601] a player who has almost filled the state still forfeits', () => {
+    const { match, getResult } = startAsServer(
+      { turn: {} },
+      { forfeit: () => ({ winner: '1', why: 'x'.repeat(150) }) },
+    )
+    const freeBytes = 16 * 1_024 - 300 - JSON.stringify(match.state).length
+    match.move('ann', move('mark', Math.floor(freeBytes / 'null,'.length)))
+    match.advance(10_000)
+
+    expect(getResult()).toMatchObject({ winner: 'bob' })
+  })
+
   it('[BGIO-2601] a winning move whose result is too large ends the match without a winner', () => {
     const { match, getResult, play } = startAsServer({}, {}, RAISED)
     play(PADDING, 9)

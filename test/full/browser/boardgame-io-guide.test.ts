@@ -188,7 +188,7 @@ it('[BGIO-2620] the page explains a match in which several players are late', as
   const rules = rulesWith('turnSeconds: 1', 'turn: { activePlayers: { all: "taking" } }')
   const [ann] = await startMatch(await serve(rules))
 
-  await expectEnding(ann, 'Several players ran out of time, so nobody wins.')
+  await expectEnding(ann, 'The time ran out, and nobody wins.')
 })
 
 it('[BGIO-2620] the page explains a match that outgrows its limit', async () => {
