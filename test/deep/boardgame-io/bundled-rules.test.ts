@@ -5,9 +5,9 @@ import { connect } from '#src/client/index.ts'
 import { startMatch } from '#src/testing/index.ts'
 import { loadTestRules } from '#src/testing/load-rules.ts'
 import { runPlaytest } from '#src/testing/playtest/playtest.ts'
+import type { Auction } from '#support/boardgame-io/games.ts'
+import { NEWEST, OLDEST, VERSIONS, writeRules } from '#support/boardgame-io/versions.ts'
 import { ProcessCluster } from '#support/cluster.ts'
-import type { Auction } from './games.ts'
-import { NEWEST, OLDEST, VERSIONS, writeRules } from './versions.ts'
 
 const QUEUE = {
   teams: 2,

@@ -21,6 +21,7 @@ const PROJECTS = [
   { name: 'compose', pattern: `${WITH_TOOLS}/deploy/compose`, setup: 'check-compose.ts' },
   { name: 'conformance', pattern: `${WITH_TOOLS}/conformance/`, setup: 'build-drivers.ts' },
   { name: 'browser', pattern: `${WITH_TOOLS}/browser/`, setup: 'start-browser.ts' },
+  { name: 'boardgame-io', pattern: `${WITH_TOOLS}/boardgame-io/`, setup: 'install-boardgame-io.ts' },
   { name: 'unit', pattern: 'unit/', workerSetup: ['forbid-processes.ts'] },
   { name: 'node', pattern: '' },
 ]

@@ -45,6 +45,7 @@ describe.each([
     ['unit/lab/simulator', 'quick', 'unit'],
     ['integration/cassandra/faults', 'quick', 'cassandra'],
     ['integration/browser', 'quick', 'browser'],
+    ['integration/boardgame-io', 'quick', 'boardgame-io'],
     ['integration/e2e/backend', 'quick', 'node'],
     ['simulation/fleet', 'quick', 'node'],
     ['support/cassandra', 'quick', 'node'],

@@ -2,7 +2,7 @@ import { runInNewContext } from 'node:vm'
 import { describe, expect, it } from '@jest/globals'
 import { RulesBugError, startMatch } from '#src/testing/index.ts'
 import { callCli } from '#support/cli.ts'
-import { useProjects } from './project.ts'
+import { useProjects } from '#support/rules-project.ts'
 
 const DAY_MS = 24 * 3_600_000
 

@@ -7,8 +7,8 @@ import { applyDiff, followGuide } from '#support/guide-project.ts'
 import { Inspector } from '#support/inspector.ts'
 import { freePorts } from '#support/ports.ts'
 import { ROOT } from '#support/project-files.ts'
+import { playAlone } from '#support/rules-project.ts'
 import { BackgroundProcess } from '#support/server-process.ts'
-import { playAlone } from './project.ts'
 
 /** Runs Node as the guide describes for Chrome, and returns at the stop after the rules have loaded. */
 async function debug(folder: string, ...args: string[]) {

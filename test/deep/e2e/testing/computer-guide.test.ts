@@ -5,7 +5,7 @@ import { afterAll, expect, it } from '@jest/globals'
 import { startMatch } from '#src/testing/index.ts'
 import { eventually } from '#support/eventually.ts'
 import { followGuide } from '#support/guide-project.ts'
-import { playAlone, useProjects } from './project.ts'
+import { playAlone, useProjects } from '#support/rules-project.ts'
 
 const ROOT = join(import.meta.dirname, '../../../..')
 const GUIDE = 'docs/build/computer-players.md'

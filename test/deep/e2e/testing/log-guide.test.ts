@@ -8,7 +8,7 @@ import { startMatch } from '#src/testing/index.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
-import { useProjects } from './project.ts'
+import { useProjects } from '#support/rules-project.ts'
 
 /** Records what a snippet shows. An animation takes longer than drawing a state. */
 const SCREEN = `import type { Entry, View } from './rules.ts'

@@ -4,7 +4,7 @@ import { compileRules } from '#src/backend/rules-vm/vm-rules.ts'
 import { loadTestRules } from '#src/testing/load-rules.ts'
 import { TestMatch } from '#src/testing/test-match.ts'
 import { callCli } from '#support/cli.ts'
-import { useProjects } from './project.ts'
+import { useProjects } from '#support/rules-project.ts'
 
 const writeProject = useProjects()
 /** A move is code, whose value goes into the state. */

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm'
 import { describe, expect, it } from '@jest/globals'
 import { startMatch } from '#src/testing/index.ts'
 import { callCli } from '#support/cli.ts'
-import { useProjects } from './project.ts'
+import { useProjects } from '#support/rules-project.ts'
 
 const CARDS = join(import.meta.dirname, '../../../../examples/cards/rules.js')
 

@@ -12,7 +12,7 @@ import { callCli } from '#support/cli.ts'
 import { eventually } from '#support/eventually.ts'
 import { applyDiff, followGuide } from '#support/guide-project.ts'
 import { readProjectFile } from '#support/project-files.ts'
-import { joinAsGuest, playAlone, useProjects } from './project.ts'
+import { joinAsGuest, playAlone, useProjects } from '#support/rules-project.ts'
 
 const ROOT = join(import.meta.dirname, '../../../..')
 const PAGE = readFileSync(join(ROOT, 'docs/build/recipes.md'), 'utf8')

@@ -3,7 +3,7 @@ import type { Rules, RulesEvent, RulesPlayer } from '#src/backend/index.ts'
 import { type MatchOptions, RulesBugError, startMatch } from '#src/testing/index.ts'
 import { loadTestRules, type TestRules } from '#src/testing/load-rules.ts'
 import { TestMatch } from '#src/testing/test-match.ts'
-import { useProjects } from './project.ts'
+import { useProjects } from '#support/rules-project.ts'
 
 type Log = (RulesEvent & { nowMs: number; roll: number; players: RulesPlayer[] })[]
 

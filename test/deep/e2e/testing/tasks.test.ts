@@ -6,7 +6,7 @@ import { describe, expect, it } from '@jest/globals'
 import { RulesBugError, startMatch } from '#src/testing/index.ts'
 import { callCli } from '#support/cli.ts'
 import { runGamemesh } from '#support/e2e/gamemesh-process.ts'
-import { useProjects } from './project.ts'
+import { useProjects } from '#support/rules-project.ts'
 
 const HOOK = `enum NeedsCompiler {}
   export const onTask = async ({ task }) => ({ next: task.total + 1 })`

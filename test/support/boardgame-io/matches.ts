@@ -5,7 +5,7 @@ import {
   type GameDefinition,
 } from '#src/boardgame-io/index.ts'
 import { type MatchOptions, TestMatch } from '#src/testing/test-match.ts'
-import { directRules } from '#support/direct-rules.ts'
+import { directRules } from '../direct-rules.ts'
 import type { Version } from './versions.ts'
 
 export const THREE = { players: ['ann', 'bob', 'cy'] }

@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
+import { TOOL_FOLDER, VERSIONS } from '#support/boardgame-io/versions.ts'
 import { ROOT } from '#support/project-files.ts'
-import { TOOL_FOLDER, VERSIONS } from './versions.ts'
 
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
 

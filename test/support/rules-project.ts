@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll } from '@jest/globals'
 import { connect, loginAsGuest } from '#src/client/index.ts'
-import { ProcessCluster, type Settings } from '#support/cluster.ts'
+import { ProcessCluster, type Settings } from './cluster.ts'
 
 /** Returns a function that writes a rules module and its queue to a temporary folder, and returns the module's path. */
 export function useProjects(): (source: string, queue?: object) => string {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Action, BoardgameOptions, PlayerContext } from '#src/boardgame-io/index.ts'
-import { auction, type Context, workshop } from './games.ts'
-import { ALONE, move, starterFor, type startRules, THREE } from './matches.ts'
-import { silenceConsole, VERSIONS } from './versions.ts'
+import { auction, type Context, workshop } from '#support/boardgame-io/games.ts'
+import { ALONE, move, starterFor, type startRules, THREE } from '#support/boardgame-io/matches.ts'
+import { silenceConsole, VERSIONS } from '#support/boardgame-io/versions.ts'
 
 const TIMED = { turnSeconds: 10 }
 const STALE = 'The game has changed since you saw it.'

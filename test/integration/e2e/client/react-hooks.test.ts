@@ -8,7 +8,7 @@ import { NO_SEARCH } from '#src/client/react/search.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
 import { useReact } from '#support/render-hook.ts'
-import { useProjects } from './project.ts'
+import { useProjects } from '#support/rules-project.ts'
 
 const PLAYER_KEY = randomUUID()
 const RULES = `export const view = (state) => state

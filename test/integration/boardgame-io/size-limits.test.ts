@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import { type BoardgameOptions, type BoardgameRules, fromBoardgameIO } from '#src/boardgame-io/index.ts'
-import type { Context } from './games.ts'
-import { move, startRules } from './matches.ts'
-import { silenceConsole, VERSIONS } from './versions.ts'
+import type { Context } from '#support/boardgame-io/games.ts'
+import { move, startRules } from '#support/boardgame-io/matches.ts'
+import { silenceConsole, VERSIONS } from '#support/boardgame-io/versions.ts'
 
 interface Notebook {
   notes: unknown[]

@@ -13,8 +13,14 @@ import {
   type GameDefinition,
   type Position,
 } from '#src/boardgame-io/index.ts'
-import { auction, relay, workshop } from './games.ts'
-import { type GameLogEntry, type Master, silenceConsole, type Version, VERSIONS } from './versions.ts'
+import { auction, relay, workshop } from '#support/boardgame-io/games.ts'
+import {
+  type GameLogEntry,
+  type Master,
+  silenceConsole,
+  type Version,
+  VERSIONS,
+} from '#support/boardgame-io/versions.ts'
 
 const GAMES = 4
 const MAX_ACTIONS = 80

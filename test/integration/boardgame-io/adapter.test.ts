@@ -6,9 +6,16 @@ import {
   fromBoardgameIO,
   type GameDefinition,
 } from '#src/boardgame-io/index.ts'
-import { type Auction, auction, type Context, relay, type Workshop, workshop } from './games.ts'
-import { ALONE, move, starterFor, THREE } from './matches.ts'
-import { NEWEST, silenceConsole, VERSIONS } from './versions.ts'
+import {
+  type Auction,
+  auction,
+  type Context,
+  relay,
+  type Workshop,
+  workshop,
+} from '#support/boardgame-io/games.ts'
+import { ALONE, move, starterFor, THREE } from '#support/boardgame-io/matches.ts'
+import { NEWEST, silenceConsole, VERSIONS } from '#support/boardgame-io/versions.ts'
 
 const BOT_DELAY_MS = 300
 const UNDO = { history: 'undo' } as const

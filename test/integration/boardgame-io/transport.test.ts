@@ -7,10 +7,17 @@ import { gamemeshTransport, type MatchSource, type TransportOptions } from '#src
 import { Emitter } from '#src/client/emitter.ts'
 import { connect, GamemeshError, type GameSession, type Match } from '#src/client/index.ts'
 import { LocalGame } from '#src/local/index.ts'
+import { type Workshop, workshop } from '#support/boardgame-io/games.ts'
+import {
+  type Client,
+  NEWEST,
+  silenceConsole,
+  type Version,
+  VERSIONS,
+  writeRules,
+} from '#support/boardgame-io/versions.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
-import { type Workshop, workshop } from './games.ts'
-import { type Client, NEWEST, silenceConsole, type Version, VERSIONS, writeRules } from './versions.ts'
 
 type Rules = BoardgameRules<Workshop>
 type Board = Client<Workshop, keyof typeof workshop.moves>

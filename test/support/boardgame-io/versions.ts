@@ -1,12 +1,11 @@
-// Installs the oldest and the newest supported version of boardgame.io, and describes as much of them as the tests use.
-import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
+// Loads the oldest and the newest supported version of boardgame.io, and describes as much of them as the tests use.
+import { mkdtempSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { afterEach, beforeEach, jest } from '@jest/globals'
-import { installTool } from '../../../scripts/install-tool.ts'
 import type { BoardgameEngine, Bot, GameDefinition, Position } from '#src/boardgame-io/index.ts'
-import { TEST_FOLDER } from '#support/cassandra/own.ts'
-import { eventually } from '#support/eventually.ts'
+import { TEST_FOLDER } from '../cassandra/own.ts'
+import { installBoardgameIO } from './install.ts'
 import { forNewest, forOldest } from './signatures.ts'
 
 export interface GameLogEntry {
@@ -65,8 +64,8 @@ export interface Version {
   readonly adapt: <G>(game: GameDefinition<G>) => GameDefinition<G>
 }
 
-/** The folder whose `node_modules` has both versions. */
-export const TOOL_FOLDER = await installOnce()
+/** A temporary folder whose `node_modules` has both versions. */
+export const TOOL_FOLDER = createToolFolder()
 
 export const OLDEST = load('boardgame.io-oldest', forOldest)
 export const NEWEST = load('boardgame.io', forNewest)
@@ -100,15 +99,11 @@ export function writeRules({ packageName, adapt }: Version, game: string, option
   return path
 }
 
-/** The test files run in several processes. The one that creates the folder installs the tool for all of them. */
-async function installOnce(): Promise<string> {
-  const folder = join(String(process.env[TEST_FOLDER]), 'boardgame-io')
-  const marker = join(folder, 'installed')
-  const isFirst = mkdirSync(folder, { recursive: true }) !== undefined
-  if (isFirst) writeFileSync(marker, installTool('boardgame-io', folder))
-
-  await eventually('another test file installs boardgame.io', () => existsSync(marker))
-  return join(folder, 'boardgame-io-tool')
+/** Links to the cached packages, so that the files that tests write stay out of the cache. */
+function createToolFolder(): string {
+  const folder = mkdtempSync(join(String(process.env[TEST_FOLDER]), 'boardgame-io-'))
+  symlinkSync(installBoardgameIO(), join(folder, 'node_modules'), 'junction')
+  return folder
 }
 
 function load(packageName: string, adapt: Version['adapt']): Version {
