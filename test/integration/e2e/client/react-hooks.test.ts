@@ -77,6 +77,29 @@ it('[CLIENT-1840] useSession follows a login that arrives, is renewed, changes a
   await app.until({ match: { id: lobby.id } })
 })
 
+it("[CLIENT-1840] a request that outlasts a change of login does not send the next player's token", async () => {
+  const login = loginOf('max')
+  using app = renderHook(useSession, url, login)
+  const { session } = await app.until({ status: 'live' })
+
+  // The first attempt to exit fails just after Ned has logged in, so the client calls the token function again.
+  const tokens: (string | null)[] = []
+  const realFetch = fetch
+  jest.spyOn(globalThis, 'fetch').mockImplementation(async (input, init) => {
+    const request = new Request(input, init)
+    if (!request.url.endsWith('/game/exit')) return realFetch(request)
+    tokens.push(request.headers.get('authorization'))
+    if (tokens.length > 1) return realFetch(request)
+
+    app.rerender(url, loginOf('ned'))
+    throw new TypeError('fetch failed')
+  })
+  await session.exit()
+
+  expect(tokens.length).toBeGreaterThan(1)
+  expect(new Set(tokens)).toEqual(new Set([`Bearer ${login.token}`]))
+})
+
 it('[CLIENT-1840] useSession reports a failure, and tries again on request', async () => {
   using app = renderHook(useSession, url, { userId: 'cat', token: 'invalid' })
   const { retry } = await app.until({ status: 'failed', error: { code: 'unauthorized' } })

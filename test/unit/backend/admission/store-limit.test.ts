@@ -34,6 +34,13 @@ describe('the queue', () => {
       inFlight.shift()?.()
       return advance(0)
     }
+    /** Fails if no call is left to finish, which happens if the limit has shed the calls that should start. */
+    const finishUntilStarted = async (count: number) => {
+      while (started.length < count && inFlight.length > 0) await finishOne()
+      expect(started.length).toBeGreaterThanOrEqual(count)
+    }
+    /** Returns undefined for a call that is still pending, where a plain `await` would hang. */
+    const outcomeOf = (result: Promise<unknown>) => Promise.race([result, advance(0)])
     return {
       runtime,
       advance,
@@ -42,16 +49,18 @@ describe('the queue', () => {
       call,
       started,
       finishOne,
+      finishUntilStarted,
+      outcomeOf,
       firstDeadline,
       warnings,
     }
   }
 
   it('[LOAD-2] starts calls by priority, in proportions that starve no priority', async () => {
-    const { call, started, finishOne } = fullLimit()
+    const { call, started, finishUntilStarted } = fullLimit()
     for (const priority of ['low', 'normal', 'high'] as const)
       for (let index = 0; index < 100; index++) void call(priority, priority)
-    while (started.length < 26) await finishOne()
+    await finishUntilStarted(26)
     const count = (priority: Priority) => started.slice(0, 26).filter((name) => name === priority).length
     expect([started[0], count('high'), count('normal'), count('low')]).toEqual(['high', 16, 8, 2])
   })
@@ -81,12 +90,12 @@ describe('the queue', () => {
   })
 
   it('[LOAD-3] never sends a call that has waited for half of its time, and reports the overload', async () => {
-    const { advance, limit, load, call, started, finishOne, warnings } = fullLimit()
+    const { advance, limit, load, call, started, finishOne, warnings, outcomeOf } = fullLimit()
     const results = Promise.all([call('late', 'low'), call('late', 'low')])
     await advance(TIMEOUT_MS / 2)
     expect(limit.count('queued')).toContainEqual(['low', 2])
     await finishOne()
-    expect(await results).toEqual([SHED, SHED])
+    expect(await outcomeOf(results)).toEqual([SHED, SHED])
     expect(started).toEqual([])
     expect(Object.fromEntries(limit.count('shed'))).toEqual({ move: 0, high: 0, normal: 0, low: 2 })
     expect([load.isStoreSaturated, load.isHighPriorityLate, warnings.length]).toEqual([true, false, 1])
@@ -95,30 +104,30 @@ describe('the queue', () => {
   })
 
   it('[LOAD-3] rejects a queued call at its deadline, even if the store never responds', async () => {
-    const { advance, call } = fullLimit()
+    const { advance, call, outcomeOf } = fullLimit()
     const result = call('late')
     await advance(TIMEOUT_MS)
-    expect(await result).toMatchObject({ code: 'overloaded', stateChanged: 'no' })
+    expect(await outcomeOf(result)).toMatchObject({ code: 'overloaded', stateChanged: 'no' })
   })
 
   it('[LOAD-3] drops the call of a client that has disconnected, without reporting overload', async () => {
-    const { runtime, load, call, started, finishOne } = fullLimit()
+    const { runtime, load, call, started, finishOne, outcomeOf } = fullLimit()
     const deadline = runtime.deadline(TIMEOUT_MS)
     const result = call('abandoned', 'normal', deadline)
     void call('waiting')
     deadline.cancel('the client disconnected')
-    expect(await result).toMatchObject({ stateChanged: 'no' })
+    expect(await outcomeOf(result)).toMatchObject({ stateChanged: 'no' })
     await finishOne()
     expect([started, load.isStoreSaturated]).toEqual([['waiting'], false])
   })
 
   it('[LOAD-1740] lets moves wait in order, without starving a returning player', async () => {
-    const { load, call, runtime, advance, started, finishOne } = fullLimit()
+    const { load, call, runtime, advance, started, finishUntilStarted } = fullLimit()
     for (let index = 0; index < 20; index++) void call(`move ${index}`, 'move', runtime.deadline(60_000))
     await advance(10_000)
     void call('reconnect', 'high')
 
-    while (started.length < 10) await finishOne()
+    await finishUntilStarted(10)
     expect([started.slice(0, 2), started.includes('reconnect')]).toEqual([['move 0', 'move 1'], true])
     // After a failure, such a wait starts a surge.
     expect(load.isHighPriorityLate).toBe(true)
@@ -144,11 +153,11 @@ describe('the queue', () => {
   )
 
   it('[LOAD-2] gives moves as many turns as high-priority calls', async () => {
-    const { call, started, finishOne } = fullLimit()
+    const { call, started, finishUntilStarted } = fullLimit()
     for (const priority of ['move', 'high'] as const)
       for (let index = 0; index < 20; index++) void call(priority, priority)
 
-    while (started.length < 16) await finishOne()
+    await finishUntilStarted(16)
     expect(started.slice(0, 16).filter((name) => name === 'move')).toHaveLength(8)
   })
 
@@ -212,12 +221,12 @@ describe('the queue', () => {
   })
 
   it('sheds the overdue calls when another one arrives, even if the store never responds', async () => {
-    const { advance, call } = fullLimit()
+    const { advance, call, outcomeOf } = fullLimit()
     const result = call('late')
     await advance(TIMEOUT_MS / 2)
 
     void call('new')
-    expect(await Promise.race([result, advance(0)])).toMatchObject({ code: 'overloaded' })
+    expect(await outcomeOf(result)).toMatchObject({ code: 'overloaded' })
   })
 
   it('sheds the overdue calls of every priority when a call ends', async () => {
@@ -241,9 +250,9 @@ describe('the queue', () => {
   })
 
   it('[LOAD-3] is bounded for each priority separately', async () => {
-    const { limit, call } = fullLimit()
+    const { limit, call, outcomeOf } = fullLimit()
     for (let index = 0; index < MAX_QUEUED_CALLS; index++) void call('poll', 'low')
-    expect(await call('poll', 'low')).toEqual(SHED)
+    expect(await outcomeOf(call('poll', 'low'))).toEqual(SHED)
     void call('keep-alive', 'high')
     expect(Object.fromEntries(limit.count('queued'))).toEqual({
       move: 0,

@@ -20,6 +20,8 @@ describe('events', () => {
     const writer = createState('w')
     const early = createState('early', ['w'])
     const late = createState('late', ['w'])
+    // The hash covers only the members that have a row.
+    for (const state of [writer, early, late]) state.setRow('w', 1, 0, 'alive')
     writer.publish(0, 'news', bytes('1'))
     const push = must(writer.freshPiece(0, 1_000))
     early.apply(0, push)
@@ -29,7 +31,7 @@ describe('events', () => {
     expect([writer, early, late].map((state) => state.size().entries)).toEqual([0, 0, 1])
     expect(early.apply(700, push)).toEqual({ outcome: 'duplicate', fresh: [] })
     expect(early.apply(700, wholePiece(late, 'w'))).toEqual({ outcome: 'duplicate', fresh: [] })
-    expect(writer.hash).toEqual(writer.hash)
+    expect([early.hash, late.hash]).toEqual([writer.hash, writer.hash])
     expect(early.version('w')).toEqual(writer.version('w'))
   })
 
