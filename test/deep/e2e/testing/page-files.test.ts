@@ -4,6 +4,7 @@ import { expect, it } from '@jest/globals'
 import { bundleRules } from '#src/backend/rules-vm/bundle-rules.ts'
 import { startMatch } from '#src/testing/index.ts'
 import { ROOT } from '#support/project-files.ts'
+import { useProjects } from '#support/rules-project.ts'
 
 const RULES = `import { CARDS } from './cards'
 const [card] = CARDS
@@ -17,7 +18,6 @@ export const reduce = (_state, { move }) => ({ state: MOVES[move]?.() ?? 0 })
 export const view = (state) => state`
 
 const CARDS = `import { memo, useState } from 'react'
-import { useProjects } from '#support/rules-project.ts'
 import image from './ace.png'
 import sound from './flip.mp3'
 import styles from './cards.module.css'
