@@ -55,7 +55,7 @@ const PLAYTEST = {
     json: { description: 'print the report as JSON' },
   },
   notes:
-    'The players choose from what the module\'s "moves(view, userId)" export returns. If it exports "secrets(state, userId)", the games also look for leaks. If no queue uses the module, games have two players by default. Ctrl-C prints the report so far. The command exits with status 1 if it finds a bug. See docs/build/testing-rules.md.',
+    'The players choose from what the module\'s "moves(view, userId)" export returns. If it exports "secrets(state, userId)", the games also look for leaks. If no queue uses the module, games have two players by default. Ctrl-C prints the report so far. The command exits with status 1 if it finds a bug or is interrupted. See docs/build/testing-rules.md.',
 } satisfies Command
 
 export function playtest(argv: readonly string[]): Promise<number> {
@@ -99,12 +99,12 @@ export function playtest(argv: readonly string[]): Promise<number> {
         printNotice('the playtest was interrupted, so the report covers only the games so far')
       else if (!hasBugs && rules.leakCheck) warnOfUnusedSecrets(rules.leakCheck, path)
       printJson?.({ interrupted: signal.aborted, queues: reports })
-      return hasBugs ? EXIT_FAILED : EXIT_OK
+      return hasBugs || signal.aborted ? EXIT_FAILED : EXIT_OK
     })
   })
 }
 
-/** Aborts the signal on Ctrl-C. A second Ctrl-C exits at once. */
+/** Aborts the signal on Ctrl-C or SIGTERM. A second one exits at once. */
 async function withInterruption(run: (signal: AbortSignal) => Promise<number>): Promise<number> {
   const stop = new AbortController()
   const release = onStopSignals(

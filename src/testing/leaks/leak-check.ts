@@ -7,6 +7,7 @@
 // That is always a leak while the state stays as it is (exact-comparisons.ts). An event, however, may reveal a secret
 // on purpose, as when Bob plays his king. A difference after an event needs more evidence (statistical-comparison.ts).
 import { seededStream } from '../../base/rng.ts'
+import type { Pausable } from '../pausable.ts'
 import { pick } from '../playtest/choices.ts'
 import { compareErrors, compareViews } from './exact-comparisons.ts'
 import { memberIds, type ObservedRules, Observer, type PlayedEvent } from './observer.ts'
@@ -38,18 +39,19 @@ export class LeakCheck {
    * Throws a `LeakError` if a sample shows a leak. Each sample is one player and a few second worlds.
    * A playtest takes one sample of every event. The test that it prints takes many, beginning with that one.
    */
-  check(events: readonly PlayedEvent[], sampleCount: number): void {
+  *check(events: readonly PlayedEvent[], sampleCount: number): Pausable {
     for (let sample = 0; sample < Math.max(sampleCount, MIN_START_SAMPLES); sample++) {
       for (const event of events) {
         const isNeeded = sample < sampleCount || event.call.stateJson === 'null'
         if (!isNeeded || sample < (this.#passedSamples.get(event) ?? 0)) continue
-        this.#checkSample(event, sample)
+        yield
+        yield* this.#checkSample(event, sample)
         this.#passedSamples.set(event, sample + 1)
       }
     }
   }
 
-  #checkSample(played: PlayedEvent, sample: number): void {
+  *#checkSample(played: PlayedEvent, sample: number): Pausable {
     const { call, returned } = played
     const isRejected = returned.stateJson === undefined
     const { type, userId: actorId } = JSON.parse(call.eventJson)
@@ -71,7 +73,8 @@ export class LeakCheck {
     if (isOwnMove) compareErrors(observer, random)
     if (!observer.real.after) return
 
-    for (const second of secondWorlds(observer, isOwnMove, random)) compareOutcomes(observer, second, random)
+    for (const second of secondWorlds(observer, isOwnMove, random))
+      yield* compareOutcomes(observer, second, random)
   }
 
   #recordKeys(groups: readonly SecretGroup[]): void {

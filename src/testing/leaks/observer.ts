@@ -64,6 +64,8 @@ export class Observer {
   /** What the player must not know in the real world, before and after the event. */
   readonly secretsBefore: readonly SecretGroup[]
   readonly secretsAfter: readonly SecretGroup[]
+  /** How many random numbers the event drew in the real world. */
+  readonly drawCount: number
   readonly #rules: ObservedRules
   readonly #previous: PlayedEvent['previous']
   readonly #memberIds: readonly string[]
@@ -74,6 +76,7 @@ export class Observer {
   constructor(rules: ObservedRules, { call, returned, previous }: PlayedEvent, userId: string) {
     const event = JSON.parse(call.eventJson)
     this.userId = userId
+    this.drawCount = returned.drawCount ?? 0
     this.#rules = rules
     this.#previous = event.type === 'timer' ? { ...previous, timerAtMs: null } : previous
     this.#memberIds = memberIds(call)
@@ -160,6 +163,7 @@ export class Observer {
 
     const { json, stateJson, resultJson, logJson = '[]' } = result
     const { error, drawCount, ...fields } = JSON.parse(json)
+    // A server hides the message of a move that has drawn a random number, so that message cannot leak anything.
     if (typeof error === 'string') return { call, error: drawCount > 0 ? HIDDEN_ERROR : error }
 
     const outcome = validOutcome({ ...fields, state: stateJson, log: JSON.parse(logJson) })

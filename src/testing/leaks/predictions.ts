@@ -1,5 +1,6 @@
 // Repeats an event many times, to find out whether something that a player receives predicts a secret.
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
+import type { Pausable } from '../pausable.ts'
 import { type Difference, hasSecret } from './differences.ts'
 import { jsonAt, type Path } from './json-paths.ts'
 import type { World } from './observer.ts'
@@ -45,11 +46,11 @@ export interface ConfirmedPrediction extends Prediction {
 type OpenPrediction = Prediction & Readonly<Record<WorldName, Tally>>
 
 /** Returns the predictions that were right often enough in both worlds, and never wrong. */
-export function testPredictions(
+export function* testPredictions(
   predictions: readonly Prediction[],
   worlds: Worlds,
   repeatEvent: (world: World) => World,
-): ConfirmedPrediction[] {
+): Pausable<ConfirmedPrediction[]> {
   const newTally = () => ({ played: 0, predicted: 0, occurred: 0 })
   let open = predictions.map((prediction) => ({ ...prediction, real: newTally(), second: newTally() }))
   const fewestPredictions = ({ real, second }: OpenPrediction) => Math.min(real.predicted, second.predicted)
@@ -60,6 +61,7 @@ export function testPredictions(
   while (!open.every(isSettled)) {
     for (const name of WORLD_NAMES) {
       if (open.length === 0) return []
+      yield
       const repeat = repeatEvent(worlds[name])
       // The deals that the rules cannot handle could be the very ones that contradict a prediction.
       if (repeat.hasFailed) return []

@@ -1,15 +1,11 @@
 // A secret comes from one of three places: it is already in the state, the event draws it, or an opponent chooses it.
 // This file runs the event once more for each of them, with that one secret changed.
-import { drawRandom } from '../../backend/matches/rules/calls.ts'
 import { parseWithEscapedKeys } from '../../base/exact-json.ts'
-import type { RandomStream } from '../../base/rng.ts'
+import { integerBelow, type RandomStream } from '../../base/rng.ts'
 import { newSecrets } from './differences.ts'
 import { allPaths, jsonAt, replaceAt } from './json-paths.ts'
 import type { Observer, World } from './observer.ts'
 import { applyChanges, type Change, changeOne, type Secret, type SecretGroup } from './secrets.ts'
-
-/** Enough to reach every draw in the shuffle of one deck. */
-const MAX_DRAW_INDEX = 64
 
 export interface SecondWorld extends World {
   /** The secrets that we changed. Undefined if we changed a random number or a whole move, whose effect is unknown. */
@@ -21,13 +17,12 @@ export function secondWorlds(observer: Observer, isOwnMove: boolean, random: Ran
   const { secretsBefore, secretsAfter } = observer
   const added = newSecrets(secretsBefore, secretsAfter)
   const worlds = [withOtherState(observer, isOwnMove, changeLikelyCard(secretsBefore, added, random))]
+  if (observer.drawCount > 0) worlds.push(withOtherDraw(observer, random))
 
-  // Most events of a card game only reveal a card. They have neither drawn nor chosen a secret, so we save that time.
+  // Most events of a card game only reveal a card. Nobody has chosen a secret in them, so we save that time.
   const hasOnlyRevealed = added.length === 0 && countSecrets(secretsAfter) < countSecrets(secretsBefore)
-  if (!hasOnlyRevealed) {
-    worlds.push(withOtherDraw(observer, random))
-    if (!isOwnMove) worlds.push(withOtherChoice(observer, random), withOtherMove(observer, random))
-  }
+  if (!hasOnlyRevealed && !isOwnMove)
+    worlds.push(withOtherChoice(observer, random), withOtherMove(observer, random))
   return worlds.filter((world) => world !== undefined)
 }
 
@@ -66,11 +61,8 @@ function withOtherState(
 /** Bob rolls five dice under his cup, and one of them falls differently. */
 function withOtherDraw(observer: Observer, random: RandomStream): SecondWorld {
   const { call } = observer.real
-  // Most events draw only a few numbers, so a low index is more likely than a high one.
-  const index = Math.floor(MAX_DRAW_INDEX ** random.next()) - 1
-  const unchanged = Array.from({ length: index }, (_, earlier) => drawRandom(call.seed, earlier))
-
-  const seed = { ...call.seed, draws: [...unchanged, random.next()] }
+  const index = integerBelow(random, observer.drawCount)
+  const seed = { ...call.seed, draws: { [index]: random.next() } }
   return { ...observer.play({ ...call, seed }), changes: undefined }
 }
 

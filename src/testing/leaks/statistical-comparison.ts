@@ -2,6 +2,7 @@
 // below excuses one way of doing that.
 // In doubt, we report nothing: a developer who has seen a false alarm stops reading the reports.
 import type { RandomStream } from '../../base/rng.ts'
+import type { Pausable } from '../pausable.ts'
 import { type Difference, hiddenDifferences } from './differences.ts'
 import { compareViews } from './exact-comparisons.ts'
 import { differingFields, jsonAt, type Path } from './json-paths.ts'
@@ -17,7 +18,7 @@ interface Comparison {
   readonly random: RandomStream
 }
 
-export function compareOutcomes(observer: Observer, second: SecondWorld, random: RandomStream): void {
+export function* compareOutcomes(observer: Observer, second: SecondWorld, random: RandomStream): Pausable {
   // Step 1: the match must continue in both worlds. When it ends, everyone may show their cards.
   const { real } = observer
   if (!real.after || !second.after) return
@@ -41,13 +42,12 @@ export function compareOutcomes(observer: Observer, second: SecondWorld, random:
   // Step 4: something that the player receives must predict the secret when the event is repeated.
   const comparison = { observer, second, random }
   const clues = cluesOf(fields)
-  const leak = mayBeHint
-    ? (predictDrawnCopies(comparison, clues, differences)[0] ??
-      predictInAllDeals(comparison, likelyPredictions(comparison, clues, differences))[0])
+  const [leak] = yield* mayBeHint
+    ? predictDespiteHints(comparison, clues, differences)
     : predictInSameDeal(
         comparison,
         clues.map((clue) => ({ clue, differences: places })),
-      )[0]
+      )
   if (!leak) return
 
   // If the views alone show the leak, the report can be certain of it.
@@ -96,6 +96,16 @@ function cluesOf(fields: readonly Path[]): Clue[] {
   return [...clues.values()].sort((a, b) => a.fields.length - b.fields.length)
 }
 
+function* predictDespiteHints(
+  comparison: Comparison,
+  clues: readonly Clue[],
+  differences: readonly Difference[],
+): Pausable<Prediction[]> {
+  const copies = yield* predictDrawnCopies(comparison, clues, differences)
+  if (copies.length > 0) return copies
+  return yield* predictInAllDeals(comparison, likelyPredictions(comparison, clues, differences))
+}
+
 /**
  * At a showdown, Bob shows his king, and the deck is shuffled. With the same random numbers, the king always lands in
  * the same place. With others, it does not.
@@ -103,7 +113,10 @@ function cluesOf(fields: readonly Path[]): Clue[] {
  * If we swapped his king with Cy's seven, which she keeps, then his card always predicts hers, but only because of our
  * swap. A prediction must therefore include both cards.
  */
-function predictInSameDeal(comparison: Comparison, predictions: readonly Prediction[]): Prediction[] {
+function predictInSameDeal(
+  comparison: Comparison,
+  predictions: readonly Prediction[],
+): Pausable<Prediction[]> {
   const { observer, second } = comparison
   const inPlace = predictions.map(({ clue, differences }) => ({
     clue,
@@ -116,13 +129,13 @@ function predictInSameDeal(comparison: Comparison, predictions: readonly Predict
  * Bob draws a random card, and the log has that very value. That is no hint, so one deal is enough. Other deals could
  * even hide the leak: the card lands in another place there, and a large hand may have every kind of card anyway.
  */
-function predictDrawnCopies(
+function* predictDrawnCopies(
   comparison: Comparison,
   clues: readonly Clue[],
   differences: readonly Difference[],
-): Prediction[] {
+): Pausable<Prediction[]> {
   if (comparison.second.changes || hasOtherMove(comparison)) return []
-  return predictInSameDeal(
+  return yield* predictInSameDeal(
     comparison,
     singlePredictions(clues, differences).filter((prediction) => isCopy(comparison, prediction)),
   )
@@ -163,11 +176,14 @@ function hasOtherMove({ observer, second }: Comparison): boolean {
 }
 
 /** Each repeat deals the secrets again. If the worlds differ in Bob's move, he also chooses again. */
-function predictInAllDeals(comparison: Comparison, candidates: readonly Prediction[]): Prediction[] {
+function* predictInAllDeals(
+  comparison: Comparison,
+  candidates: readonly Prediction[],
+): Pausable<Prediction[]> {
   const { observer, second, random } = comparison
   const isChosen = hasOtherMove(comparison)
 
-  const predictions = testPredictions(candidates, { real: observer.real, second }, ({ call }) => {
+  const predictions = yield* testPredictions(candidates, { real: observer.real, second }, ({ call }) => {
     const stateJson = applyChanges(observer.real.call.stateJson, changeAll(observer.secretsBefore, random))
     const dealt = { ...call, stateJson }
     return playAgain(comparison, (isChosen && observer.withListedMove(dealt, random)) || dealt)
@@ -181,7 +197,7 @@ function predictInAllDeals(comparison: Comparison, candidates: readonly Predicti
   const informative = predictions.filter(
     (prediction) => !prediction.isLikelyAnyway || isCopy(comparison, prediction),
   )
-  return predictInSameDeal(comparison, informative)
+  return yield* predictInSameDeal(comparison, informative)
 }
 
 /** Plays the event with other random numbers. */

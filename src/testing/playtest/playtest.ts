@@ -120,7 +120,7 @@ async function playGame(rules: TestRules, options: PlaytestOptions, index: numbe
   const matchOptions = drawMatchOptions(options, isHostile, random)
 
   let game: PlayedGame | undefined
-  const failure = await record(rules, matchOptions, async (act, match) => {
+  const failure = await record(rules, matchOptions, signal, async (act, match) => {
     game = await new RandomGame(match, act, {
       queue,
       data,
@@ -134,7 +134,7 @@ async function playGame(rules: TestRules, options: PlaytestOptions, index: numbe
       random,
       signal,
     }).play()
-    if (index % MODULE_STATE_INTERVAL === 0) act('assertNoModuleState')
+    if (index % MODULE_STATE_INTERVAL === 0) await act('assertNoModuleState')
   })
   return { failure, game }
 }

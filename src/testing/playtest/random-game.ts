@@ -2,11 +2,11 @@ import type { MatchConfig } from '../../backend/matches/match-config.ts'
 import { chooseTeam } from '../../backend/matches/roster.ts'
 import type { OnTask } from '../../backend/matches/tasks/on-task.ts'
 import { integerBelow, type RandomStream } from '../../base/rng.ts'
-import type { TestMatch } from '../test-match.ts'
+import { TestMatch } from '../test-match.ts'
 import { callHook } from './call-hook.ts'
 import { corrupt, inRandomOrder, pick } from './choices.ts'
 import type { Act, Action } from './recording.ts'
-import { yieldOrAbort } from './yield.ts'
+import { runWithPauses } from './yield.ts'
 
 /** With `maxMoves`, only the turns since the last move count, so that a game can reach any limit. */
 const MAX_TURNS = 1_000
@@ -113,35 +113,34 @@ export class RandomGame {
     const playerCount = this.#match.players.length
     let wasIdle = false
 
-    this.#checkTimer()
-    this.#checkLeaks()
+    await this.#checkTimer()
+    await this.#checkLeaks()
     while (this.#turnCount < maxTurns && this.#match.nowMs < expiresAtMs && !this.#hasReachedMaxMoves) {
-      await yieldOrAbort(this.#settings.signal)
       this.#turnCount++
       this.#hadTurn ||= this.#match.turn.length > 0
       this.#hadTask ||= this.#match.awaitsAnswer
       this.#hadDifferentViews ||= this.#settings.comparesViews && this.#haveDifferentViews()
-      this.#advance(MIN_TURN_MS * (1 + integerBelow(random, 5)))
-      if (isHostile) this.#disturb()
+      await this.#advance(MIN_TURN_MS * (1 + integerBelow(random, 5)))
+      if (isHostile) await this.#disturb()
       if (this.#match.endReason) break
 
       if (onTask && this.#match.awaitsAnswer) {
-        const hasMoved = random.next() < SLOW_ANSWER_PROBABILITY && this.#playListedMove()
+        const hasMoved = random.next() < SLOW_ANSWER_PROBABILITY && (await this.#playListedMove())
         if (!hasMoved) await this.#answerTask(onTask)
         wasIdle = false
         continue
       }
 
-      const isIdle = hasMoves && !this.#playListedMove()
+      const isIdle = hasMoves && !(await this.#playListedMove())
       // Without the hook, only a timer can end the wait for an answer.
       if (isIdle && this.#match.awaitsAnswer && this.#match.timerAtMs === undefined) break
-      if (isIdle && !wasIdle) this.#act('assertNotStuck')
-      if (isIdle) this.#waitForTimer()
+      if (isIdle && !wasIdle) await this.#act('assertNotStuck')
+      if (isIdle) await this.#waitForTimer()
       wasIdle = isIdle
     }
 
     // A departure can also block a game that was already waiting.
-    if (wasIdle && !this.#match.endReason) this.#act('assertNotStuck')
+    if (wasIdle && !this.#match.endReason) await this.#act('assertNotStuck')
 
     return {
       isHostile,
@@ -166,33 +165,34 @@ export class RandomGame {
     return this.#playedMoves.length === this.#settings.maxMoves && !this.#match.endReason
   }
 
-  #act(...action: Action): Error | undefined {
-    const rejection = this.#record(...action)
-    this.#checkTimer()
-    this.#checkLeaks()
+  async #act(...action: Action): Promise<Error | undefined> {
+    const rejection = await this.#record(...action)
+    await this.#checkTimer()
+    await this.#checkLeaks()
     return rejection
   }
 
-  #checkTimer(): void {
+  async #checkTimer(): Promise<void> {
     const { maxDurationMs, isAsync } = this.#settings.queue
     const maxMinutes = maxDurationMs / 60_000
     try {
       this.#match.assertTimerFits(maxMinutes)
     } catch (error) {
       // Only a call that fails belongs in the recording.
-      if (isAsync) this.#record('assertTimerFits')
-      else this.#record('assertTimerFits', maxMinutes)
+      if (isAsync) await this.#record('assertTimerFits')
+      else await this.#record('assertTimerFits', maxMinutes)
       throw error
     }
   }
 
   /** One sample of each event is enough, because a playtest has tens of thousands of events. */
-  #checkLeaks(): void {
+  async #checkLeaks(): Promise<void> {
+    const { hasSecrets, signal } = this.#settings
     try {
-      if (this.#settings.hasSecrets) this.#match.assertNoLeak(1)
+      if (hasSecrets) await runWithPauses(TestMatch.pausable(this.#match).assertNoLeak(1), signal)
     } catch (error) {
       // Only a call that fails belongs in the recording.
-      this.#record('assertNoLeak', SHRINKING_LEAK_SAMPLES)
+      await this.#record('assertNoLeak', SHRINKING_LEAK_SAMPLES)
       throw error
     }
   }
@@ -201,18 +201,18 @@ export class RandomGame {
     return new Set(this.#match.players.map(({ userId }) => JSON.stringify(this.#match.view(userId)))).size > 1
   }
 
-  #advance(ms: number): void {
+  async #advance(ms: number): Promise<void> {
     if (this.#match.endReason) return
 
-    this.#act('advance', ms)
+    await this.#act('advance', ms)
     this.#isEndedByTimer = this.#isFinished
   }
 
-  #playListedMove(): boolean {
+  async #playListedMove(): Promise<boolean> {
     const { maxMoves, random } = this.#settings
     for (const { userId } of inRandomOrder(random, this.#match.players)) {
-      for (const move of inRandomOrder(random, this.#listMoves(userId))) {
-        const rejection = this.#act('move', userId, move)
+      for (const move of inRandomOrder(random, await this.#listMoves(userId))) {
+        const rejection = await this.#act('move', userId, move)
         if (!rejection) {
           this.#playedMoves.push(move)
           if (maxMoves !== undefined) this.#turnCount = 0
@@ -237,48 +237,49 @@ export class RandomGame {
     this.#answers.push(answer)
 
     if (isHostile && random.next() < PROBABILITIES.hostileAnswer) {
-      const rejection = this.#act('answer', corrupt(random, answer))
+      const rejection = await this.#act('answer', corrupt(random, answer))
       if (!rejection) return
     }
-    this.#act('answer', answer, JSON.stringify(task))
+    await this.#act('answer', answer, JSON.stringify(task))
   }
 
-  #disturb(): void {
+  async #disturb(): Promise<void> {
     const { queue, random } = this.#settings
     const happens = (probability: number) => !this.#match.endReason && random.next() < probability
     const player = pick(random, this.#match.players)
     if (!player) return
 
-    if (happens(PROBABILITIES.hostileMove)) this.#sendHostileMove(player.userId)
-    if (this.#match.awaitsAnswer && happens(PROBABILITIES.hostileAnswer)) this.#sendHostileAnswer()
-    if (happens(PROBABILITIES.timeout)) this.#missTurn()
-    if (player.isAway) this.#act('back', player.userId)
-    else if (queue.awayMs !== undefined && happens(PROBABILITIES.presence)) this.#act('away', player.userId)
-    if (happens(PROBABILITIES.leave)) this.#act('leave', player.userId)
-    if (this.#match.backfill && happens(PROBABILITIES.join)) this.#join()
+    if (happens(PROBABILITIES.hostileMove)) await this.#sendHostileMove(player.userId)
+    if (this.#match.awaitsAnswer && happens(PROBABILITIES.hostileAnswer)) await this.#sendHostileAnswer()
+    if (happens(PROBABILITIES.timeout)) await this.#missTurn()
+    if (player.isAway) await this.#act('back', player.userId)
+    else if (queue.awayMs !== undefined && happens(PROBABILITIES.presence))
+      await this.#act('away', player.userId)
+    if (happens(PROBABILITIES.leave)) await this.#act('leave', player.userId)
+    if (this.#match.backfill && happens(PROBABILITIES.join)) await this.#join()
   }
 
   /** Sends a damaged move, or repeats anyone's earlier move. */
-  #sendHostileMove(userId: string): void {
+  async #sendHostileMove(userId: string): Promise<void> {
     const { random } = this.#settings
     const earlier = pick(random, this.#playedMoves) ?? null
     const move =
-      random.next() < 0.2 ? earlier : corrupt(random, pick(random, this.#listMoves(userId)) ?? earlier)
-    this.#act('move', userId, move)
+      random.next() < 0.2 ? earlier : corrupt(random, pick(random, await this.#listMoves(userId)) ?? earlier)
+    await this.#act('move', userId, move)
   }
 
   /**
    * Repeats or damages an earlier answer.
    * Until there is one, it uses a move, which a computer's answer often resembles.
    */
-  #sendHostileAnswer(): void {
+  async #sendHostileAnswer(): Promise<void> {
     const { random } = this.#settings
     const earlier = pick(random, this.#answers) ?? pick(random, this.#playedMoves) ?? null
-    this.#act('answer', random.next() < 0.5 ? earlier : corrupt(random, earlier))
+    await this.#act('answer', random.next() < 0.5 ? earlier : corrupt(random, earlier))
   }
 
   /** Seats a new player, or one who has left. */
-  #join(): void {
+  async #join(): Promise<void> {
     const { queue, data, profile, random } = this.#settings
     const { players } = this.#match
     const freeSeats = Array.from(
@@ -288,27 +289,27 @@ export class RandomGame {
 
     const team = chooseTeam(freeSeats, 1)
     const userId = playerName(integerBelow(random, 2 * queue.teams * queue.teamSize))
-    if (team !== undefined) this.#act('join', { userId, team, data, profile })
+    if (team !== undefined) await this.#act('join', { userId, team, data, profile })
   }
 
-  #missTurn(): void {
+  async #missTurn(): Promise<void> {
     const { queue, random } = this.#settings
     const timers = queue.isAsync ? 1 + integerBelow(random, MAX_MISSED_TIMERS) : 1
-    for (let missed = 0; missed < timers; missed++) this.#waitForTimer()
+    for (let missed = 0; missed < timers; missed++) await this.#waitForTimer()
   }
 
-  #waitForTimer(): void {
+  async #waitForTimer(): Promise<void> {
     const { timerAtMs, nowMs } = this.#match
     const idleWaitMs = this.#settings.queue.isAsync ? ASYNC_IDLE_WAIT_MS : IDLE_WAIT_MS
-    this.#advance(timerAtMs === undefined ? idleWaitMs : Math.ceil(timerAtMs - nowMs))
+    await this.#advance(timerAtMs === undefined ? idleWaitMs : Math.ceil(timerAtMs - nowMs))
   }
 
-  #listMoves(userId: string): unknown[] {
+  async #listMoves(userId: string): Promise<unknown[]> {
     try {
       return this.#settings.hasMoves ? this.#match.moves(userId) : []
     } catch (error) {
       // Only a call that fails belongs in the recording.
-      this.#act('moves', userId)
+      await this.#act('moves', userId)
       throw error
     }
   }

@@ -2,6 +2,7 @@ import { LeakError } from '../leaks/leak-error.ts'
 import type { TestRules } from '../load-rules.ts'
 import { RulesBugError } from '../rules-bug.ts'
 import { catchRejection, type MatchOptions, TestMatch, type TestPlayer } from '../test-match.ts'
+import { runWithPauses, yieldOrAbort } from './yield.ts'
 
 /** A call of a `TestMatch` method. An answer from the studio's hook also has its task, which is not an argument. */
 export type Action =
@@ -28,23 +29,24 @@ export interface Finding {
   readonly steps: readonly Step[]
 }
 
-/** Returns the error if the action was rejected. */
-export type Act = (...action: Action) => Error | undefined
+/** Returns the error if the action was rejected. Throws if the playtest is interrupted. */
+export type Act = (...action: Action) => Promise<Error | undefined>
 
 /** Starts a match and lets `play` act on it. Returns the first bug that occurs. */
 export async function record(
   rules: TestRules,
   options: MatchOptions,
-  play: (act: Act, match: TestMatch) => void | Promise<void>,
+  signal: AbortSignal,
+  play: (act: Act, match: TestMatch) => Promise<void>,
 ): Promise<Finding | undefined> {
   const steps: Step[] = []
   try {
     const match = new TestMatch(rules, options)
-    const act: Act = (...action) => {
-      const [method, ...values] = action
+    const act: Act = async (...action) => {
+      await yieldOrAbort(signal)
       const step = { action, isRejected: false }
       steps.push(step)
-      const rejection = catchRejection(() => Reflect.apply(match[method], match, values))
+      const rejection = await perform(match, action, signal)
       if (rejection) checkHookAnswer(match, action, rejection)
       step.isRejected = rejection !== undefined
       return rejection
@@ -58,6 +60,18 @@ export async function record(
     if (error instanceof RulesBugError) return { message: error.message, options, steps }
     throw error
   }
+}
+
+async function perform(
+  match: TestMatch,
+  [method, ...values]: Action,
+  signal: AbortSignal,
+): Promise<Error | undefined> {
+  if (method !== 'assertNoLeak' && method !== 'assertNoModuleState' && method !== 'assertNotStuck')
+    return catchRejection(() => Reflect.apply(match[method], match, values))
+
+  await runWithPauses(Reflect.apply(TestMatch.pausable(match)[method], undefined, values), signal)
+  return undefined
 }
 
 /** The rules must accept the hook's answer, unless shrinking has changed the task. */

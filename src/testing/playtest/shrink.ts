@@ -1,6 +1,5 @@
 import type { TestRules } from '../load-rules.ts'
 import { bugKey, type Finding, record, type Step } from './recording.ts'
-import { yieldOrAbort } from './yield.ts'
 
 /** The work is limited in steps instead of time, so that a seed always gives the same report. */
 const MAX_REPLAYED_STEPS = 30_000
@@ -16,11 +15,10 @@ export async function shrink(rules: TestRules, original: Finding, signal: AbortS
 
   async function tryOnly(steps: readonly Step[]): Promise<boolean> {
     budget -= steps.length + (original.leakChannel ? LEAK_CHECK_STEPS : 0)
-    const found = await record(rules, original.options, async (act, match) => {
+    const found = await record(rules, original.options, signal, async (act, match) => {
       for (const { action } of steps) {
-        await yieldOrAbort(signal)
         // The step that requested an answer's task may have been removed.
-        if (action[0] !== 'answer' || match.awaitsAnswer) act(...action)
+        if (action[0] !== 'answer' || match.awaitsAnswer) await act(...action)
       }
     })
     if (!found || bugKey(found) !== bugKey(original)) return false

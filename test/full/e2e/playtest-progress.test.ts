@@ -57,11 +57,11 @@ function playtest(source: string, flags: readonly string[], nodeFlags: string[] 
   return running
 }
 
-async function interruptAfter(command: Running, output: RegExp) {
+async function interruptAfter(command: Running, output: RegExp, signal: NodeJS.Signals = 'SIGINT') {
   await eventually(`the output ${output}`, () =>
     output.test(command.written().stdout + command.written().stderr),
   )
-  command.signal('SIGINT')
+  command.signal(signal)
   return command.finished
 }
 
@@ -99,7 +99,14 @@ describe('Ctrl-C in a playtest', () => {
 
     expect(stdout).toBe('Playing the queue "first" of queues.json.\n\nFound 0 bugs in 0 games.\n')
     expect(stderr.replace(/.* left\n/g, '')).toMatch(/^gamemesh: the playtest was interrupted.*\n$/)
-    expect(status).toBe(0)
+    expect(status).toBe(1)
+  })
+
+  itWithSignals('[RULES-2552, RULES-2640] fails after SIGTERM too', async () => {
+    const { status, stdout } = await interruptAfter(playtest(ENDLESS, ENDLESS_FLAGS), /Playing/, 'SIGTERM')
+
+    expect(stdout).toContain('Found 0 bugs in 0 games.')
+    expect(status).toBe(1)
   })
 
   itWithSignals('[RULES-2552] prints a bug that is not yet shrunk, and fails', async () => {
@@ -140,7 +147,8 @@ describe('Ctrl-C in a playtest', () => {
 
 describe('gamemesh playtest --duration', () => {
   async function gameCounts(source: string, ...flags: string[]): Promise<unknown[]> {
-    const { stdout } = await playtest(source, [...flags, '--json']).finished
+    const { status, stdout } = await playtest(source, [...flags, '--json']).finished
+    expect(status).toBe(0)
     const { interrupted, queues } = JSON.parse(stdout)
     expect(interrupted).toBe(false)
     return queues.map(({ games }: { games: number }) => games)

@@ -91,6 +91,32 @@ export const secrets = ({ deck, hand }, me) => (me === 'ann' ? [{ in: [deck, han
   })
 })
 
+describe('a random number', () => {
+  const play = game(
+    'random',
+    `
+export function reduce(state, event, { settings: { earlierDraws = 0, revealsCard, firstRole = 'seer' }, random }) {
+  if (!state) return { state: { role: firstRole, hand: [1, 2], copy: null } }
+
+  for (let count = 0; count < earlierDraws; count++) random()
+  const role = random() < 0.5 ? 'wolf' : 'seer'
+  return { state: { role, hand: state.hand.slice(revealsCard ? 1 : 0), copy: role } }
+}
+
+export const view = ({ copy }) => ({ copy })
+export const secrets = (state) => [{ in: [state], keys: ['role'], values: ['wolf', 'seer'] }, { in: [state.hand] }]`,
+  )
+
+  it('[LEAK-2630] leaks through a stored copy after a shuffle of two decks', () => {
+    expect(() => play({ earlierDraws: 108 }, 'deal')(1_000)).toThrow(/If state\.role is.*view\.copy/)
+  })
+
+  // One of these roles stays as it was, so that the event seems to do nothing but reveal the card.
+  it.each(['wolf', 'seer'])('[LEAK-2630] leaks while the event reveals a card of a %s', (firstRole) => {
+    expect(play({ revealsCard: true, firstRole }, 'deal')).toThrow(/If state\.role is.*view\.copy/)
+  })
+})
+
 describe('a choice', () => {
   const play = game(
     'choice',

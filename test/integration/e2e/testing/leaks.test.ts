@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { HIDDEN_ERROR } from '#src/backend/matches/rules/reduce.ts'
 import { startMatch } from '#src/testing/index.ts'
 import { loadTestRules, type TestRules } from '#src/testing/load-rules.ts'
 import { catchRejection, TestMatch } from '#src/testing/test-match.ts'
@@ -17,6 +18,7 @@ export function reduce(state, { move }, { settings: variant, nowMs, random }) {
   if (!state) return { state: { variant, coin: 1, cards: [1, 2] } }
   const { coin } = state
   if (variant === 'error' && coin === 1) return { error: 'Not now.' }
+  if (variant === 'an error after a draw') return { error: coin + ' is not ' + random() }
 
   const outcomes = {
     log: () => ({ log: [{ data: { coin } }] }),
@@ -92,6 +94,12 @@ describe('assertNoLeak', () => {
     'cards that are shown and shuffled',
   ])('[LEAK-1903] accepts %s', (variant) => {
     for (const seed of [1, 2, 3, 4]) expect(() => play(variant, seed).assertNoLeak(20)).not.toThrow()
+  })
+
+  it('[LEAK-2631] accepts an error that names the secret, if the server hides its message', () => {
+    const match = play('an error after a draw')
+    expect(() => match.move('ann', 'look')).toThrow(HIDDEN_ERROR)
+    expect(() => match.assertNoLeak(20)).not.toThrow()
   })
 
   it.each([
