@@ -1,4 +1,4 @@
-// `test/full/e2e/playtest-progress.test.ts` sends real signals. These tests count calls instead, so they need no timing.
+// `test/full/e2e/playtest-progress.test.ts` sends real signals. These tests count calls, so they need no timing.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
