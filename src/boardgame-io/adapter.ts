@@ -47,8 +47,6 @@ export interface BoardgameState<G = unknown> {
   readonly clocks: readonly Clock[]
   /** When a bot next plays at random. */
   readonly botAtMs: number | null
-  /** The `_stateID` after the last action of a seat that the game was waiting for. */
-  readonly awaitedActionID: number
 }
 
 interface Seat {
@@ -138,7 +136,7 @@ class Adapter<G> {
     const position = this.#engine.start(seats.length, setupData(context), random)
     if (typeof position === 'string') return { error: position }
 
-    const outcome = this.#continue({ position, seats, clocks: [], botAtMs: null, awaitedActionID: 0 }, nowMs)
+    const outcome = this.#continue({ position, seats, clocks: [], botAtMs: null }, nowMs)
     const overflow = this.#findOverflow(outcome, context)
     if (overflow) throw new RangeError(`The match cannot start, because ${overflow}`)
     return outcome
@@ -195,18 +193,8 @@ class Adapter<G> {
           'You cannot send that event. The "events" option of fromBoardgameIO decides which are allowed.',
       }
 
-    const action = this.#isUpToDate(state, playerID, move) ? { ...move, stateID: undefined } : move
-    const step = this.#engine.apply(state.position, playerID, action, random)
+    const step = this.#engine.apply(state.position, playerID, move, random)
     return typeof step === 'string' ? { error: step } : this.#advance(state, playerID, step, nowMs)
-  }
-
-  /**
-   * boardgame.io rejects an action if the state has changed since its player saw it. While Bob must act, Ann could then
-   * sort her hand five times a second, until he loses on time. So the actions of a waiting player do not count.
-   */
-  #isUpToDate(state: BoardgameState<G>, playerID: string, { stateID = -1 }: Action): boolean {
-    const isRecent = stateID >= state.awaitedActionID && stateID < state.position._stateID
-    return isRecent && this.#options.mustAct !== undefined && this.#awaited(state).includes(playerID)
   }
 
   /** boardgame.io's own server accepts any event from an active player, even one that the game has turned off. */
@@ -351,10 +339,7 @@ class Adapter<G> {
   #advance(state: BoardgameState<G>, playerID: string, step: Step<G>, nowMs: number): Outcome<G> {
     const log = this.#options.log ? logOf(state, playerID, step) : []
     const { position, hasDrawn } = step
-    const awaitedActionID = this.#awaited(state).includes(playerID)
-      ? position._stateID
-      : state.awaitedActionID
-    return { ...this.#continue({ ...state, position, awaitedActionID }, nowMs, { playerID, hasDrawn }), log }
+    return { ...this.#continue({ ...state, position }, nowMs, { playerID, hasDrawn }), log }
   }
 
   /** Ends the match, or says who must act next, and sets the timer and the task for that. */
@@ -390,14 +375,14 @@ class Adapter<G> {
     }
   }
 
-  /** If `mustAct` names nobody, it is ignored, because the match would otherwise have no timer. */
+  /** If `mustAct` names nobody who can act, it is ignored, because the match would otherwise have no timer. */
   #awaited(state: BoardgameState<G>, holder?: Seat['holder']): string[] {
     const { mustAct, events } = this.#options
-    const named = this.#engine
-      .activePlayers(state.position)
-      .filter((playerID) => mustAct?.(contextOf(state, playerID)))
-    const awaited =
-      named.length > 0 ? named : this.#engine.awaitedPlayers(state.position, events !== undefined)
+    const byDefault = this.#engine.awaitedPlayers(state.position)
+    // A player whose stage has no moves can only send an event.
+    const canAct = events ? this.#engine.activePlayers(state.position) : byDefault
+    const named = canAct.filter((playerID) => mustAct?.(contextOf(state, playerID)))
+    const awaited = named.length > 0 ? named : byDefault
     return holder ? awaited.filter((playerID) => seatOf(state, playerID).holder === holder) : awaited
   }
 }

@@ -1,8 +1,8 @@
 // Suppose that everyone plays a card, and then votes. Ann plays last, with one second left, and still needs time to
 // vote. So every clock restarts when a new decision begins: the game starts to wait for a seat, or waits for it in
 // another turn or stage. Bob could use that to stall, by making an offer and withdrawing it. After five restarts in
-// a row, his actions therefore restart only the clock of an opponent whose own decision is new. He cannot withdraw a
-// roll of the dice, so a decision that begins with one resets that count.
+// a row, his actions therefore give time only to an opponent who gets a new decision. He cannot withdraw a roll of the
+// dice, so a decision that begins with one resets that count.
 import type { Ctx } from '../client/boardgame-io/messages.ts'
 
 const MAX_RESTARTS = 5

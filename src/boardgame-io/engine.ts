@@ -135,19 +135,15 @@ export class Engine<G> {
 
   /**
    * Returns the players whom the game is waiting for. Some games put the others in a stage without moves, which leaves
-   * them active. If no active player has a move, the game is waiting for an event from any of them. If boards can send
-   * events, it may also be waiting for the current player to end the turn.
+   * them active. If no active player has a move, the game is waiting for an event from any of them.
    */
-  awaitedPlayers(position: Position<G>, hasEvents: boolean): string[] {
+  awaitedPlayers(position: Position<G>): string[] {
     const { moveNames, flow } = this.game
     const active = this.activePlayers(position)
     const movers = active.filter((playerID) =>
       moveNames.some((name) => flow.getMove(position.ctx, name, playerID)),
     )
-    if (movers.length === 0) return active
-    return active.filter(
-      (playerID) => movers.includes(playerID) || (hasEvents && playerID === position.ctx.currentPlayer),
-    )
+    return movers.length > 0 ? movers : active
   }
 
   /** Returns the next position, or why the action is illegal. Plugins can modify `position` in either case. */

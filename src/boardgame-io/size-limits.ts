@@ -37,11 +37,14 @@ export function findOverflow({ state, result, computeViews }: Output, maxStateBy
  */
 function fits(root: unknown, maxBytes: number): boolean {
   let valueCount = 0
+  let characterCount = 0
+  const isOver = () => Math.max(valueCount, characterCount) > maxBytes
   const json = JSON.stringify(root, (_key, value: unknown) => {
     valueCount += Array.isArray(value) && value.length > maxBytes ? value.length : 1
-    return valueCount > maxBytes ? undefined : value
+    if (typeof value === 'string') characterCount += value.length
+    return isOver() ? undefined : value
   })
-  return valueCount <= maxBytes && utf8Length(json) <= maxBytes
+  return !isOver() && utf8Length(json) <= maxBytes
 }
 
 export function byteLength(value: unknown): number {

@@ -184,6 +184,13 @@ it('[BGIO-2620] both players read who ran out of time', async () => {
   await expectEnding(ann, 'You ran out of time.')
 })
 
+it('[BGIO-2620] the page explains a forfeit even if playerView throws on it', async () => {
+  const playerView = 'playerView: ({ G, ctx }) => (ctx.gameover ? ctx.gameover.winners.length : G)'
+  const [, bob] = await startMatch(await serve(rulesWith('turnSeconds: 1', playerView)))
+
+  await expectEnding(bob, 'Player 1 ran out of time.')
+})
+
 it('[BGIO-2620] the page explains a match in which several players are late', async () => {
   const rules = rulesWith('turnSeconds: 1', 'turn: { activePlayers: { all: "taking" } }')
   const [ann] = await startMatch(await serve(rules))

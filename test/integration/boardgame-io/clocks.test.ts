@@ -5,7 +5,6 @@ import { ALONE, move, starterFor, type startRules, THREE } from '#support/boardg
 import { silenceConsole, VERSIONS } from '#support/boardgame-io/versions.ts'
 
 const TIMED = { turnSeconds: 10 }
-const STALE = 'The game has changed since you saw it.'
 const ABORTED = { gameover: { aborted: 'time' }, winner: null }
 
 const once = (stage: string) => ({ all: stage, minMoves: 1, maxMoves: 1 })
@@ -265,24 +264,18 @@ describe.each(VERSIONS)('the turn timer on boardgame.io $name', (version) => {
   )
 
   it.each([
-    ['without mustAct, nobody wins', {}, ABORTED],
-    [
-      'with mustAct, they forfeit',
-      { mustAct: ({ playerID }: PlayerContext) => playerID === '0' },
-      { winner: 'bob' },
-    ],
-    [
-      'mustAct can name them without the events option',
-      { events: undefined, mustAct: ({ playerID }: PlayerContext) => playerID === '0' },
-      { winner: 'bob' },
-    ],
-  ])('[BGIO-2507] if a player has no move left and does not end the turn: %s', (_title, options, result) => {
-    const stages = { done: { moves: {} }, wait: { moves: { resign() {} } } }
-    const game = { turn: { activePlayers: { currentPlayer: 'done', others: 'wait' }, stages } }
-    const match = start(game, { ...TIMED, events: ['endTurn'], ...options })
-    match.advance(10_000)
-    expect(match.result).toMatchObject(result)
-  })
+    ['forfeits if they can send an event', ['endTurn'], 'bob'],
+    ['is not waited for if they cannot', undefined, 'ann'],
+  ])(
+    '[BGIO-2600] a player whom mustAct names, and whose stage has no moves, %s',
+    (_title, events, winner) => {
+      const stages = { done: { moves: {} }, other: { moves: { wave() {} } } }
+      const game = { turn: { activePlayers: { currentPlayer: 'done', others: 'other' }, stages } }
+      const match = start(game, { ...TIMED, events, mustAct: ({ playerID }) => playerID === '0' })
+      match.advance(10_000)
+      expect(match.result).toMatchObject({ winner })
+    },
+  )
 
   it('[BGIO-2507] onTimeout cannot change the state through its argument', () => {
     const match = start(workshop, { ...TIMED, onTimeout: ({ G }) => void G.draws.push(1) })
@@ -304,17 +297,6 @@ describe.each(VERSIONS)('the turn timer on boardgame.io $name', (version) => {
 
     match.advance(1)
     expect(match.result).toMatchObject({ gameover: { forfeit: '2' } })
-  })
-
-  it("[BGIO-2600] a waiting player's moves do not make those of the player who must act stale", () => {
-    const match = start(openTable, { ...TIMED, mustAct })
-    const seeing = (stateID: number) => ({ ...move('roll'), stateID })
-    for (const stateID of [0, 1, 2]) match.move('bob', seeing(stateID))
-    expect(() => match.move('bob', seeing(0))).toThrow(STALE)
-    expect(() => match.move('ann', seeing(4))).toThrow(STALE)
-
-    match.move('ann', seeing(0))
-    expect(() => match.move('ann', seeing(3))).toThrow(STALE)
   })
 
   it('[BGIO-2600] a bot acts only when mustAct names it, and shows no deadline', () => {

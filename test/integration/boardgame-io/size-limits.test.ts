@@ -84,6 +84,13 @@ describe.each(VERSIONS)('the size limits on boardgame.io $name', ({ engine, adap
     expect([getResult(), match.state.position.plugins['cells']]).toEqual([ABORTED, { data: [] }])
   })
 
+  it('[BGIO-2601] many copies of a long string are not serialized', () => {
+    const write = () => ({ notes: Array(100_000).fill('x'.repeat(10_000)) })
+    const { match, getResult } = startAsServer({ moves: { write } }, {}, RAISED)
+    match.move('ann', move('write'))
+    expect(getResult()).toEqual(ABORTED)
+  })
+
   it.each([
     [16, {}],
     [64, RAISED],
