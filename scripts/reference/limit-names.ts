@@ -90,7 +90,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   pending_changes: {
     response: '429',
     protects: "A match's or ticket's queue, from one player's overlapping requests",
-    size: `${MAX_QUEUED_PER_PLAYER} at a time, or fewer if the player's moves are slow or log a lot. Game servers and operators share ${count(MAX_QUEUED_BY_OTHERS)}.`,
+    size: `${MAX_QUEUED_PER_PLAYER} at a time, or fewer if the player's moves are slow or log a lot. The copies of a waiting move count too, and the oldest one is rejected. Game servers and operators share ${count(MAX_QUEUED_BY_OTHERS)}.`,
     advice: 'Wait for each response before the next request, as the clients do.',
   },
   lobby_updates: {
@@ -121,7 +121,8 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     response: '503',
     protects: 'Moves, from a burst of large reads or writes on a slow link to the store',
     size: `${bytes(WINDOWS.read.maxBytes)} of reads in flight for each account, or for all guests at one address. Further reads wait for up to ${time(deadlines.MAX_WINDOW_WAIT_MS)}. Writes have separate windows. Once the [reserve](#bytes-of-a-request) is used up, ${bytes(WINDOWS.change.maxBytes)} can be in flight, and further writes wait for up to ${time(deadlines.MAX_CHANGE_WAIT_MS)}. A player's only move in flight keeps waiting.`,
-    advice: 'Make the state smaller, or run the server closer to the store.',
+    advice:
+      'Make the state smaller, or run the server closer to the store. If guests get it behind a proxy, set `TRUST_PROXY`.',
   },
 
   address_requests: {

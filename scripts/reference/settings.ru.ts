@@ -92,7 +92,7 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
     whenUnset: 'CASSANDRA_TIMEOUT_SECONDS',
   },
   SHUTDOWN_TIMEOUT_SECONDS: {
-    description: 'Сколько сервер ждёт завершения текущих запросов после SIGTERM или Ctrl-C',
+    description: 'Сколько сервер ждёт завершения текущих запросов и ходов после SIGTERM или Ctrl-C',
   },
   PLAYER_KEY: {
     description:

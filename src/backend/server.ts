@@ -84,8 +84,10 @@ export async function createServer<Game = unknown>(
   let http: HttpServer | undefined
   let listening: Promise<{ readonly port: number }> | undefined
   let closing: Promise<void> | undefined
+  let closeByMs = 0
 
   async function shutDown(): Promise<void> {
+    closeByMs = performance.now() + shutdownTimeoutMs
     await lifecycle.close()
     if (http) log.info('stopped')
     await flush()
@@ -115,7 +117,8 @@ export async function createServer<Game = unknown>(
         shouldUpgrade: ({ method, url = '' }) =>
           method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
       })
-      lifecycle.opened('HTTP server', () => server.close(shutdownTimeoutMs))
+      // The waiting moves have had their share of the time limit by now.
+      lifecycle.opened('HTTP server', () => server.close(Math.max(0, closeByMs - performance.now())))
       if (closing) throw new Error('the server was closed before it started listening')
       http = server
       composedServer.start()

@@ -125,7 +125,7 @@ export async function every<T>(
 
 /**
  * Decides which work goes first when the store is overloaded.
- * `move` is for the moves and timers that may wait for long.
+ * `move` is the queue for the writes of patient moves and timers, which have no limit on their wait there.
  */
 export type Priority = 'move' | 'high' | 'normal' | 'low'
 

@@ -1,15 +1,15 @@
 // Admission control decides which requests a server takes on. Read this file first. It has three ideas.
 //
-// 1. Who pays (`allowance.ts`). Every request of a player is charged to that player. Guests are free, so a guest's
-//    request is also charged to their address. If either cannot pay, the request gets 429 before it joins any shared
-//    work, so one player's flood costs the others almost nothing. `rate-limiter.ts` charges for requests, sessions,
-//    tickets and sockets, `byte-budgets.ts` for bytes, and `move-gate.ts` for moves.
+// 1. Who pays (`allowance.ts`). Every request of a player is charged to that player. Anyone can create many guests, so
+//    a guest's request is also charged to their address. If either cannot pay, the request gets 429 before it joins any
+//    shared work, so one player's flood costs the others almost nothing. `rate-limiter.ts` charges for requests,
+//    sessions, tickets and sockets, `byte-budgets.ts` for bytes, and `move-gate.ts` for moves.
 //
 // 2. Who goes first (`deadlines.ts`). A request can wait in front of each resource that is scarce: the event loop
 //    (`load-shedder.ts`), its sender's share of the link to the store (`transfer-windows.ts`), and the store itself
 //    (`store-limit.ts`). These queues only order the work, and each has a separate lane for moves. A request gets 503
 //    once it has waited for too long, or if its queue is full. A player's only move in flight has the longest deadline,
-//    because rejecting it could cost the player their turn (`moves-in-flight.ts`).
+//    because rejecting it could cost the player their turn. `move-gate.ts` grants a move's privileges.
 //
 // 3. How loaded the server is (`server-load.ts`). One object samples the event loop and the store. Load alone rejects
 //    only newcomers and the reads that no match needs (`newcomers.ts`), so that the running matches can finish.
@@ -23,8 +23,8 @@
 import { type ProblemCode, RequestRejectedError } from '../../platform/http/problems.ts'
 
 /**
- * Each limit has one owner, whose own traffic is what uses it up. Clients and dashboards rely on these names, so never
- * remove or rename one.
+ * Each limit has one owner, whose own traffic is what uses it up. The exception is `transfer_window`, which guests
+ * share by address. Clients and dashboards rely on these names, so never remove or rename one.
  */
 export const LIMIT_OWNERS = {
   player_requests: 'player',

@@ -13,8 +13,9 @@ export const MAX_WAIT_RATIO = 1 / 2
 /** The same share for a request that runs only when no other is waiting, such as a spectator's poll. */
 export const MAX_IDLE_WAIT_RATIO = 1 / 4
 /**
- * Any call in the store limit, except for a move's first attempt. A move's retry has a minute, but joins the queue for
- * high-priority calls. The call that would be shed soonest starts first, so without this limit, all others would pass.
+ * Any call in the store limit, except for a move's first attempt. A move's retry shares a queue with keep-alives, in
+ * which the call that would be shed soonest starts first. If the retry could wait there for the move's whole minute,
+ * every later keep-alive would pass it.
  */
 export const MAX_STORE_WAIT_MS = 5_000
 

@@ -24,7 +24,9 @@ export function createLimitReporter(
     count(limit)
     if (!lines.tryCharge(limit, 1)) return
 
-    const owner = LIMIT_OWNERS[limit as LimitName]
+    // An account has its own transfer window, but the guests at an address share one.
+    const isSharedWindow = limit === 'transfer_window' && fields['is_guest']
+    const owner = isSharedWindow ? 'address' : LIMIT_OWNERS[limit as LimitName]
     // An operator needs to act only if the limit makes players suffer for the traffic of others.
     const level = owner === 'address' || owner === 'server' ? 'warn' : 'info'
     const remedy = owner === 'address' ? ADDRESS_REMEDY : REMEDY

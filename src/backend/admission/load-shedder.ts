@@ -89,9 +89,9 @@ export class LoadShedder {
    */
   async admitMove(
     isDisconnected: () => boolean,
-    { skipsBacklog }: { readonly skipsBacklog: boolean },
+    { hasPriority }: { readonly hasPriority: boolean },
   ): Promise<void> {
-    const queue = skipsBacklog ? this.#highPriorityQueue : this.#queue
+    const queue = hasPriority ? this.#highPriorityQueue : this.#queue
     if (queue.length >= MAX_QUEUE_LENGTH) throw REQUEST_SHED
 
     const admitted = this.#wait((resume) => queue.push(resume))

@@ -1,7 +1,7 @@
 // A server with a third of the CPU time that it needs takes several seconds for each move. If it dropped the moves that
 // have waited too long, their players would send them again, with a later arrival time and at a higher cost. The server
 // would soon do nothing but reject retries. It therefore keeps a move until the move is applied, even if its sender
-// disconnects, and a copy of that move only waits for the same outcome.
+// disconnects or the server shuts down, and a copy of that move only waits for the same outcome.
 //
 // Waiting is pointless on a server that has lost the store. Clients do not repeat a move while their socket works, so
 // such a server must reject the move for its player to try another server.
@@ -10,6 +10,7 @@ import type { ByteBudget } from '../../base/byte-budget.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import type { Match } from '../matches/match.ts'
 import type { Move } from '../matches/rules/moves.ts'
+import { MAX_QUEUED_PER_PLAYER, tooManyQueued } from '../matches/writes/limits.ts'
 import { MAX_MOVE_WAIT_MS, MAX_MOVE_WAIT_WITHOUT_STORE_MS } from './deadlines.ts'
 
 /** After this long without a response, the clients send the move again. */
@@ -37,16 +38,18 @@ interface Sender {
 interface PendingMove {
   readonly arrivedAtMs: number
   readonly deadline: Deadline
+  readonly outcome: Promise<Match>
 }
 
-/** The moves that this server has received, and has not finished. */
+/** The patient moves that this server has received, and has not finished. */
 export class MovesInFlight {
   readonly #deps: MovesInFlightDeps
   readonly #alarm: Alarm
   readonly #moves = new Set<PendingMove>()
   /** Oldest first. */
   readonly #priorityMoves = new Set<PendingMove>()
-  readonly #outcomes = new Map<string, Promise<Match>>()
+  /** The waiting copies of each move that has an ID, oldest first. */
+  readonly #copies = new Map<string, PromiseWithResolvers<Match>[]>()
 
   constructor(deps: MovesInFlightDeps) {
     this.#deps = deps
@@ -58,9 +61,18 @@ export class MovesInFlight {
     return move !== undefined && this.#deps.runtime.monotonicNowMs() - move.arrivedAtMs >= MIN_DELAY_MS
   }
 
-  /** Returns the outcome of an earlier copy of the move, if that copy is still pending. */
-  find(matchId: string, move: Move): Promise<Match> | undefined {
-    return this.#outcomes.get(keyOf(matchId, move))
+  /**
+   * If the same move is already pending, returns its outcome. Each copy keeps a request in memory, and later gets a
+   * whole view, so the copies count as pending changes. At that limit, the oldest copy is rejected, because a client
+   * that has reconnected is waiting only for its newest one.
+   */
+  addCopy(matchId: string, move: Move): Promise<Match> | undefined {
+    const copies = this.#copies.get(keyOf(matchId, move))
+    if (!copies) return undefined
+
+    const copy = Promise.withResolvers<Match>()
+    if (copies.push(copy) >= MAX_QUEUED_PER_PLAYER) copies.shift()?.reject(tooManyQueued())
+    return copy.promise
   }
 
   add(matchId: string, move: Move, sender: Sender, apply: ApplyMove): Promise<Match> {
@@ -68,23 +80,33 @@ export class MovesInFlight {
     if (move.updateId === undefined) return outcome
 
     const key = keyOf(matchId, move)
-    this.#outcomes.set(key, outcome)
-    return outcome.finally(() => this.#outcomes.delete(key))
+    const copies: PromiseWithResolvers<Match>[] = []
+    this.#copies.set(key, copies)
+    return outcome.finally(() => {
+      this.#copies.delete(key)
+      for (const copy of copies) copy.resolve(outcome)
+    })
+  }
+
+  /** Resolves when the moves that are pending now have ended, or when the deadline expires. */
+  async waitForPending(deadline: Deadline): Promise<void> {
+    const ended = Promise.allSettled([...this.#moves].map(({ outcome }) => outcome))
+    await Promise.race([ended, new Promise((resolve) => deadline.onAbort(resolve))])
   }
 
   async #track({ isDisconnected, hasPriority, budget }: Sender, apply: ApplyMove): Promise<Match> {
     const { runtime } = this.#deps
-    const deadline = runtime.deadline(MAX_MOVE_WAIT_MS, { priority: 'move', budget })
-    const move = { arrivedAtMs: runtime.monotonicNowMs(), deadline }
+    const deadline = runtime.deadline(MAX_MOVE_WAIT_MS, { budget })
+    const arrivedAtMs = runtime.monotonicNowMs()
+    const isAbandoned = () => isDisconnected() || runtime.monotonicNowMs() - arrivedAtMs >= CLIENT_PATIENCE_MS
+
+    const move = { arrivedAtMs, deadline, outcome: apply(deadline, isAbandoned) }
     this.#moves.add(move)
     if (hasPriority) this.#priorityMoves.add(move)
-    this.#alarm.wakeBy(move.arrivedAtMs + MAX_MOVE_WAIT_WITHOUT_STORE_MS)
-
-    const isAbandoned = () =>
-      isDisconnected() || runtime.monotonicNowMs() - move.arrivedAtMs >= CLIENT_PATIENCE_MS
+    this.#alarm.wakeBy(arrivedAtMs + MAX_MOVE_WAIT_WITHOUT_STORE_MS)
 
     try {
-      return await apply(deadline, isAbandoned)
+      return await move.outcome
     } finally {
       deadline.dispose()
       this.#moves.delete(move)

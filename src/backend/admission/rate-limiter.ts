@@ -135,7 +135,7 @@ export class RateLimiter {
       userId,
       // An audience must not use up the budget of the players at its address.
       address: isSpectating && guestNetwork ? `${guestNetwork} (spectators)` : guestNetwork,
-      // Guests are free, so only the connected ones have a reserve.
+      // Anyone can create many guests, so only the connected ones have a reserve.
       hasReserve: !isGuest(caller) || this.#socketsByGuest.has(userId),
     })
   }

@@ -82,7 +82,7 @@ const common = {
   }),
   SHUTDOWN_TIMEOUT_SECONDS: timeout({
     default: 10,
-    desc: 'How long the server waits for in-flight requests after SIGTERM or Ctrl-C.',
+    desc: 'How long the server waits for in-flight requests and moves after SIGTERM or Ctrl-C.',
   }),
   PLAYER_KEY: validator(playerKey)({
     default: undefined,

@@ -62,7 +62,7 @@ export class BackgroundWork {
       this.#timerDeadlines.add(deadline)
       return work(deadline).finally(() => this.#timerDeadlines.delete(deadline))
     }
-    return withDeadline(this.#runtime, MAX_MOVE_WAIT_MS, track, { priority: 'move' })
+    return withDeadline(this.#runtime, MAX_MOVE_WAIT_MS, track)
   }
 
   /** A canceled timer stays due, so it is retried or left to another server. */

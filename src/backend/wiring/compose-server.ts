@@ -21,7 +21,10 @@ export interface ComposedServer {
   prepare(): Promise<void>
   /** Starts the background work: session counts, the expiry sweep, server discovery and heartbeats. */
   start(): void
-  /** Stops the background work. A regional server also notifies the main server that it is shutting down. */
+  /**
+   * Finishes the waiting moves, for up to SHUTDOWN_TIMEOUT_SECONDS, and stops the background work. A regional server
+   * also notifies the main server that it is shutting down.
+   */
   stop(): Promise<void>
 }
 
@@ -83,10 +86,19 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       for (const service of [...jobs, ...sockets]) service.start()
     },
     async stop() {
+      // Ann's move arrived in time, and is still waiting when her turn ends. If it were dropped, her client would send
+      // it again, but too late. The server finishes it while it still has her socket and the mesh.
+      const deadline = runtime.deadline(config.shutdownTimeoutMs)
+      await requests.movesInFlight.waitForPending(deadline)
+
       cluster.scoreRouter.stop()
       // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back here.
       await Promise.all([cluster, ...jobs].map((service) => service.stop()))
       await Promise.all(sockets.map((service) => service.stop()))
+      // More moves may have arrived until the sockets closed.
+      await requests.movesInFlight.waitForPending(deadline)
+      deadline.dispose()
+
       // This comes last, so that no player waits for it before reconnecting.
       await matchmaking.matches.handOverTimers()
     },

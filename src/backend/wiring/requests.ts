@@ -37,5 +37,5 @@ export function composeRequests(
     log,
   })
   const newcomers = new Newcomers({ load, movesInFlight, tickets: followedTickets })
-  return { events, loadShedder, moves, newcomers }
+  return { events, loadShedder, moves, movesInFlight, newcomers }
 }

@@ -19,7 +19,7 @@ import { matchParams, moveMessage, moveRequest } from '../../schemas/match-reque
 import { type MatchViewer, memberMatchView } from '../../schemas/match-views.ts'
 import { memberId, parseBody } from '../validation/match-request.ts'
 import { problemDetails } from '../middleware/middleware.ts'
-import { MoveGate, type MovePriority } from '../../admission/move-gate.ts'
+import { MoveGate } from '../../admission/move-gate.ts'
 import type { MovesInFlight } from '../../admission/moves-in-flight.ts'
 import { validate } from '../validation/validate.ts'
 
@@ -30,7 +30,7 @@ const ROUTE_NAME = '/game/matches/{match_id}/moves'
 export interface MovesDeps extends RequestContextDeps, RequestLogDeps {
   readonly matches: Pick<MatchService, 'move' | 'isKnownMember'>
   readonly loadShedder: LoadShedder
-  readonly movesInFlight: Pick<MovesInFlight, 'find' | 'add'>
+  readonly movesInFlight: Pick<MovesInFlight, 'add' | 'addCopy'>
   readonly viewer: MatchViewer
 }
 
@@ -47,7 +47,7 @@ export class Moves {
 
   constructor(deps: MovesDeps) {
     this.#deps = deps
-    this.#gate = new MoveGate(deps.runtime)
+    this.#gate = new MoveGate(deps)
     this.#startRecording = requestRecorder(deps)
   }
 
@@ -94,20 +94,18 @@ export class Moves {
     }
   }
 
-  /** A move that has to wait in the backlog is parsed afterward, so that a flood costs little until then. */
   #apply(parse: () => ParsedMove, locals: RequestLocals, isDisconnected: () => boolean): Promise<Match> {
     const { matches, loadShedder, movesInFlight } = this.#deps
-    const waitForShedder = (priority: MovePriority) =>
-      priority === 'low' ? loadShedder.admitWhenIdle() : loadShedder.admit(locals, isDisconnected)
+    const incoming = {
+      caller: locals.caller,
+      parse,
+      waitInBacklog: () => loadShedder.admit(locals, isDisconnected),
+      waitUntilIdle: () => loadShedder.admitWhenIdle(),
+    }
 
-    return this.#gate.run(locals.caller, waitForShedder, async (isOnlyMove) => {
-      const body = parse()
+    return this.#gate.run(incoming, (body, { isPatient, hasPriority }) => {
       locals.userId = body.user_id
       locals.matchId = body.match_id
-
-      // Guests are free, and so are the IDs of matches that do not exist. Such moves must not delay real ones.
-      const hasPriority =
-        locals.caller.kind !== 'player' || matches.isKnownMember(body.match_id, body.user_id)
       if (hasPriority) locals.priority = 'high'
 
       const move = {
@@ -116,18 +114,17 @@ export class Moves {
         stateVersion: body.state_version,
         updateId: body.update_id,
       }
-      const earlierCopy = movesInFlight.find(body.match_id, move)
-      if (earlierCopy) return earlierCopy
+      const sharedOutcome = movesInFlight.addCopy(body.match_id, move)
+      if (sharedOutcome) return sharedOutcome
+      if (!isPatient) return matches.move(body.match_id, move, locals.context)
 
-      // Only a player's first move in flight may wait for long. Otherwise, 100 guests could queue 500 moves per second.
-      if (!isOnlyMove) return matches.move(body.match_id, move, locals.context)
-
-      const admit = () => loadShedder.admitMove(isDisconnected, { skipsBacklog: hasPriority })
+      const admit = () => loadShedder.admitMove(isDisconnected, { hasPriority })
       return movesInFlight.add(
         body.match_id,
         move,
         { isDisconnected, hasPriority, budget: locals.budget },
-        (deadline, isAbandoned) => matches.move(body.match_id, move, { deadline }, { admit, isAbandoned }),
+        (deadline, isAbandoned) =>
+          matches.move(body.match_id, move, { deadline }, { isPatient, admit, isAbandoned }),
       )
     })
   }

@@ -1,6 +1,7 @@
 import type { RequestHandler } from 'express'
 import type { LogFields, Logger } from '../../../base/logger-port.ts'
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
+import { isGuest } from '../callers.ts'
 import { clientNetwork } from '../client-network.ts'
 import { getHeader } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
@@ -16,7 +17,7 @@ export interface RequestLogDeps {
 export interface RequestEvents {
   /** `route` is a route template or `unmatched`. `method` is a standard HTTP method or `other`. */
   requestFinished(route: string, method: string, status: number, seconds: number): void
-  /** `fields` are those of the request's log line, and the `network` that the limits on an address count. */
+  /** `fields` are those of the request's log line, `is_guest`, and the `network` that an address's limits count. */
   limitReached?(limit: string, fields: LogFields): void
 }
 
@@ -95,7 +96,11 @@ function startTiming(
       trace_id: span?.traceId,
     }
     if (limit !== undefined)
-      events?.limitReached?.(limit, { ...fields, network: clientNetwork(req.ip ?? remoteAddress ?? '') })
+      events?.limitReached?.(limit, {
+        ...fields,
+        network: clientNetwork(req.ip ?? remoteAddress ?? ''),
+        is_guest: isGuest(caller) || undefined,
+      })
     if (isQuiet) log.debug('request', fields)
     else if (!isAudited && canBeFlooded(locals, status)) budget.info('request', fields)
     else log.info('request', fields)

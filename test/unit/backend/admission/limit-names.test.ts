@@ -1,8 +1,9 @@
 // Tests the names of the limits that no other test reaches, and what a server does with a name.
 import { describe, expect, it, jest } from '@jest/globals'
+import { LimitError } from '#src/backend/admission/admission.ts'
 import { QueueRules } from '#src/backend/matches/rules/queue-rules.ts'
 import { createCluster } from '#support/backend/match-cluster.ts'
-import { ALICE, matchServer } from '#support/backend/match-fixture.ts'
+import { ALICE, guestToken, matchServer } from '#support/backend/match-fixture.ts'
 import { directRules } from '#support/direct-rules.ts'
 
 describe('a rejection names its limit', () => {
@@ -94,6 +95,23 @@ describe('a request that a limit rejects', () => {
 
     expect(server.lines.find((line) => line['limit'])).toMatchObject({ network: '203.0.113.9' })
   })
+
+  it.each([
+    ['a guest', guestToken('alice'), 'warn', 'TRUST_PROXY'],
+    ['an account', ALICE, 'info', 'limits.md#limit-names'],
+  ])(
+    '[LOAD-2391] by the transfer window of %s has the remedy that fits',
+    async (_who, token, level, remedy) => {
+      const server = matchServer()
+      server.store.read = () => Promise.reject(new LimitError('overloaded', 'transfer_window'))
+      await server.send(token, `GET ${TICKET}`).expect(503)
+
+      expect(server.lines.find((line) => line['remedy'])).toMatchObject({
+        level,
+        remedy: expect.stringContaining(remedy),
+      })
+    },
+  )
 
   it.each([
     ['is counted if its sender is still connected', false, 1],

@@ -38,7 +38,7 @@ function createServer(turnMs = 1) {
       (_req, res) => void downloads.push(res),
     )
     routes.get('/high', (_req, res) =>
-      shedder.admitMove(() => false, { skipsBacklog: true }).then(() => res.json(started.length)),
+      shedder.admitMove(() => false, { hasPriority: true }).then(() => res.json(started.length)),
     )
     routes.use((req, res, next) => {
       res.locals.isForwarded = req.path === '/forwarded'
@@ -101,9 +101,9 @@ describe('a move', () => {
   function createMover() {
     const server = createServer()
     const outcomes: string[] = []
-    const move = (skipsBacklog: boolean, isDisconnected = false) =>
+    const move = (hasPriority: boolean, isDisconnected = false) =>
       void server.shedder
-        .admitMove(() => isDisconnected, { skipsBacklog })
+        .admitMove(() => isDisconnected, { hasPriority })
         .then(
           () => outcomes.push('admitted'),
           ({ code }) => outcomes.push(code),

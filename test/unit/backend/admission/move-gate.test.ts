@@ -1,24 +1,39 @@
 import { expect, it } from '@jest/globals'
-import { MoveGate, type MovePriority } from '#src/backend/admission/move-gate.ts'
+import { type IncomingMove, MoveGate } from '#src/backend/admission/move-gate.ts'
+import type { Runtime } from '#src/base/runtime-port.ts'
 import type { Caller } from '#src/platform/http/callers.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 
 const BACKLOG_MS = 2_000
 
+/** Only ann is known to be in a match. */
+function createGate(runtime: Runtime): MoveGate {
+  return new MoveGate({ matches: { isKnownMember: (_matchId, userId) => userId === 'ann' }, runtime })
+}
+
+function moveOf(userId: string, overrides: Partial<IncomingMove<never>> = {}) {
+  return {
+    caller: { kind: 'player', userId } as Caller,
+    parse: () => ({ match_id: 'match', user_id: userId }),
+    waitInBacklog: async () => {},
+    waitUntilIdle: async () => {},
+    ...overrides,
+  }
+}
+
 /** Each move records when it entered its match's queue, and when it finished or was rejected. */
 function gateWithBacklog() {
   const { runtime, advance } = manualRuntime()
-  const gate = new MoveGate(runtime)
+  const gate = createGate(runtime)
   const startMs = runtime.monotonicNowMs()
   const elapsedMs = () => runtime.monotonicNowMs() - startMs
   const admit = () => runtime.sleep(BACKLOG_MS)
 
   function move(userId: string) {
-    const caller = { kind: 'player', userId } as Caller
     return gate
-      .run(caller, admit, async (isOnlyMove) => {
+      .run(moveOf(userId, { waitInBacklog: admit, waitUntilIdle: admit }), async (_body, { isPatient }) => {
         const queuedAtMs = elapsedMs()
-        if (isOnlyMove) await runtime.sleep(10)
+        if (isPatient) await runtime.sleep(10)
         return { queuedAtMs, doneAtMs: elapsedMs() }
       })
       .catch((error: unknown) => ({ code: Object(error).code, doneAtMs: elapsedMs() }))
@@ -56,12 +71,9 @@ it("a player's further moves and rejections wait for the backlog before their ti
 })
 
 it('a move beyond the rate is reported as such even if its rejection is shed', async () => {
-  const gate = new MoveGate(manualRuntime().runtime)
-  const caller = { kind: 'player', userId: 'mallory' } as Caller
-  const admit = async (priority: MovePriority) => {
-    if (priority === 'low') throw new Error('overloaded')
-  }
-  const move = () => gate.run(caller, admit, async () => {})
+  const gate = createGate(manualRuntime().runtime)
+  const waitUntilIdle = () => Promise.reject(new Error('overloaded'))
+  const move = () => gate.run(moveOf('mallory', { waitUntilIdle }), async () => {})
   for (let count = 0; count < 5; count++) await move()
 
   await expect(move()).rejects.toMatchObject({ code: 'rate_limited' })
@@ -69,27 +81,25 @@ it('a move beyond the rate is reported as such even if its rejection is shed', a
 
 it("a player's sixth move in a second is rejected, and the next one is allowed 200 ms after the first", async () => {
   const { runtime, advance } = manualRuntime()
-  const gate = new MoveGate(runtime)
-  const waits: MovePriority[] = []
-  const wait = async (priority: MovePriority) => void waits.push(priority)
-  const move = () => gate.run({ kind: 'player', userId: 'ann' } as Caller, wait, async () => 'applied')
+  const gate = createGate(runtime)
+  const waits: string[] = []
+  const waitInBacklog = async () => void waits.push('in the backlog')
+  const waitUntilIdle = async () => void waits.push('until idle')
+  const move = () => gate.run(moveOf('ann', { waitInBacklog, waitUntilIdle }), async () => 'applied')
   for (let count = 0; count < 5; count++) await move()
 
   await advance(199)
   await expect(move()).rejects.toMatchObject({ code: 'rate_limited' })
   await advance(1)
-  expect([await move(), waits]).toEqual(['applied', ['low']])
+  expect([await move(), waits]).toEqual(['applied', ['until idle']])
 })
 
-it("the studio's backend has no limit, and each of its moves counts as the only one", async () => {
-  const gate = new MoveGate(manualRuntime().runtime)
+it("the studio's backend has no limit, and each of its moves has both privileges", async () => {
+  const gate = createGate(manualRuntime().runtime)
   const caller = { kind: 'operator', name: 'olga', readOnly: false } as const
-  const move = () =>
-    gate.run(
-      caller,
-      async () => {},
-      async (isOnlyMove) => isOnlyMove,
-    )
+  const move = () => gate.run(moveOf('bob', { caller }), async (_body, privileges) => privileges)
 
-  expect(await Promise.all(Array.from({ length: 10 }, move))).toEqual(Array(10).fill(true))
+  expect(await Promise.all(Array.from({ length: 10 }, move))).toEqual(
+    Array.from({ length: 10 }, () => ({ isPatient: true, hasPriority: true })),
+  )
 })

@@ -245,8 +245,15 @@ describe('a move on an overloaded server', () => {
     return { ...server, connect }
   }
 
+  type QuietMatch = Awaited<ReturnType<typeof startQuietMatch>>
+
+  function delayWrites({ store, runtime }: QuietMatch, delayMs: number): void {
+    const compareAndSet = store.compareAndSet.bind(store)
+    store.compareAndSet = (...args) => runtime.sleep(delayMs).then(() => compareAndSet(...args))
+  }
+
   /** The load shedder starts 16 moves per turn of the event loop, and these take turns until the wait is over. */
-  function fillShedder({ appDeps, runtime }: Awaited<ReturnType<typeof startQuietMatch>>): void {
+  function fillShedder({ appDeps, runtime }: QuietMatch): void {
     const turnMs = 1_000
     const sleep = runtime.sleep.bind(runtime)
     jest.spyOn(runtime, 'sleep').mockImplementation((ms, signal) => sleep(ms || turnMs, signal))
@@ -276,6 +283,79 @@ describe('a move on an overloaded server', () => {
     alice.isOpen = false
     await server.advance(LONG_WAIT_MS)
     expect(bob.rawMessages.at(-1)).toMatchObject({ state: { events: ['start', 'move alice'] } })
+  })
+
+  it('[LOAD-1741] keeps only its newest four copies waiting, so the last resend gets the outcome', async () => {
+    const server = await startQuietMatch()
+    const alice = await server.connect('alice', ALICE)
+    delayWrites(server, LONG_WAIT_MS)
+    await alice.move()
+
+    const move = { type: 'move', match_id: server.matchId, update_id: 'one', state_version: 1, move: 1 }
+    const caller = { kind: 'player', userId: 'alice' } as Caller
+    const copy = { text: JSON.stringify(move), caller, userId: 'alice', address: '', isClosed: () => false }
+    const outcomes = Array<unknown>(20).fill('waiting')
+    for (const index of outcomes.keys()) {
+      void server.appDeps.moves
+        .handleMessage(copy)
+        .then(
+          (outcome) => (outcomes[index] = 'match' in outcome ? 'applied' : outcome.problem.document.limit),
+        )
+      await server.advance(250)
+    }
+    expect(outcomes).toEqual([...Array(16).fill('pending_changes'), ...Array(4).fill('waiting')])
+
+    await server.advance(LONG_WAIT_MS)
+    expect([alice.rawMessages.at(-1), outcomes.slice(16)]).toEqual([APPLIED, Array(4).fill('applied')])
+    expect(await server.readEvents()).toEqual(['start', 'move alice'])
+  })
+
+  /** Returns the match's events at the moment when the server has stopped, after which its store would close. */
+  async function stopServer({ stop, store, matchId = '', runtime, advance }: QuietMatch) {
+    const startMs = runtime.monotonicNowMs()
+    const stopped = stop().then(async () => {
+      const row = await store.read('matches', matchId, 'serial', runtime.deadline(1_000))
+      const { events } = JSON.parse(JSON.parse(row?.data ?? '').stateJson)
+      return { events, seconds: Math.round((runtime.monotonicNowMs() - startMs) / 1_000) }
+    })
+    await advance(20_000)
+    return stopped
+  }
+
+  it('[LOAD-2650] is applied before a shutdown closes its socket, although its turn has ended meanwhile', async () => {
+    const server = await startQuietMatch()
+    const [alice, bob] = [await server.connect('alice', ALICE), await server.connect('bob', BOB)]
+    await bob.move({ move: { outcome: { timerAtMs: server.nowMs() + 5_000 } } })
+    fillShedder(server)
+    await alice.move()
+    await server.advance(6_000)
+
+    const { events } = await stopServer(server)
+    expect(events.slice(2, 3)).toEqual(['move alice'])
+    expect(alice.rawMessages).toContainEqual(APPLIED)
+  })
+
+  it('[LOAD-2650] is also applied if it arrives while a shutdown waits for an earlier one', async () => {
+    const server = await startQuietMatch()
+    const [alice, bob] = [await server.connect('alice', ALICE), await server.connect('bob', BOB)]
+    delayWrites(server, 1_500)
+    await alice.move()
+    void server.runtime
+      .sleep(1_000)
+      .then(() =>
+        bob.say({ type: 'move', match_id: server.matchId, update_id: 'two', state_version: 2, move: 1 }),
+      )
+
+    expect(await stopServer(server)).toEqual({ events: ['start', 'move alice', 'move bob'], seconds: 3 })
+  })
+
+  it('[LOAD-2650] delays a shutdown for no longer than SHUTDOWN_TIMEOUT_SECONDS', async () => {
+    const server = await startQuietMatch()
+    const alice = await server.connect('alice', ALICE)
+    delayWrites(server, 50_000)
+    await alice.move()
+
+    expect(await stopServer(server)).toEqual({ events: ['start'], seconds: 10 })
   })
 
   it('[LOAD-1740] is not applied to a later state once its sender has disconnected', async () => {

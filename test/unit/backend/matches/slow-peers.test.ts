@@ -61,8 +61,8 @@ async function startDuel() {
       main.appDeps.matches.move(
         match.matchId,
         { userId: 'bob', moveJson: JSON.stringify(move), stateVersion: 0 },
-        { ...context(), deadline: runtime.deadline(60_000, { priority: 'move' }) },
-        options,
+        { ...context(), deadline: runtime.deadline(60_000) },
+        { isPatient: true, ...options },
       ),
     /** Makes the main server take 3 s to respond, and lets the regional server find that out. */
     slowDown: async (cause: string) => {

@@ -68,9 +68,11 @@ describe("a player's moves", () => {
       await send(userId)
       await send(userId, { update_id: 'two' })
 
-      expect(calls.map(({ deadline }) => [deadline.remainingMs(), deadline.priority])).toEqual([
-        [60_000, 'move'],
-        [5_000, priority],
+      expect(
+        calls.map(({ deadline, isPatient }) => [deadline.remainingMs(), isPatient, deadline.priority]),
+      ).toEqual([
+        [60_000, true, undefined],
+        [5_000, undefined, priority],
       ])
     },
   )
@@ -92,7 +94,7 @@ describe("a player's moves", () => {
     await send('bob', {}, OPERATOR)
 
     for (const { admit } of calls) await admit?.()
-    expect(admitMove.mock.calls.map(([, { skipsBacklog }]) => skipsBacklog)).toEqual([true, false, true])
+    expect(admitMove.mock.calls.map(([, { hasPriority }]) => hasPriority)).toEqual([true, false, true])
   })
 })
 

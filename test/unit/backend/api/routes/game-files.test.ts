@@ -177,7 +177,7 @@ describe.each(['moves', 'other requests'])('a server with a backlog of %s', (bac
 
     const admit = () =>
       backlog === 'moves'
-        ? loadShedder.admitMove(() => false, { skipsBacklog: true })
+        ? loadShedder.admitMove(() => false, { hasPriority: true })
         : loadShedder.admit({} as RequestLocals, () => false)
     const load = new AbortController()
     const senders = Array.from({ length: 100 }, async () => {

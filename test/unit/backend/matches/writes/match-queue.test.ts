@@ -203,30 +203,27 @@ describe('a round', () => {
   })
 
   it.each([
-    ['move', ['ann', 'bob'], true],
-    ['move', ['ann'], false],
-    ['high', ['ann', 'bob'], false],
-  ] as const)(
-    'with the priority %s, after %j have left, is canceled: %s',
-    async (priority, left, expected) => {
-      const { change, faults, advance } = await startMatch()
-      await advance(15_000)
-      // A write is never canceled, so the round has to be in its first read.
-      const read = (faults.store.read = jest.fn<MatchStore['read']>(never))
-      const requests = { ann: change('ann', { ...UNADMITTED, priority }), bob: change('bob', { priority }) }
-      await advance(100)
+    [true, ['ann', 'bob'], true],
+    [true, ['ann'], false],
+    [false, ['ann', 'bob'], false],
+  ] as const)('with isPatient %s, after %j have left, is canceled: %s', async (isPatient, left, expected) => {
+    const { change, faults, advance } = await startMatch()
+    await advance(15_000)
+    // A write is never canceled, so the round has to be in its first read.
+    const read = (faults.store.read = jest.fn<MatchStore['read']>(never))
+    const requests = { ann: change('ann', { ...UNADMITTED, isPatient }), bob: change('bob', { isPatient }) }
+    await advance(100)
 
-      for (const userId of left) requests[userId].hangUp()
-      expect(read.mock.calls.find(([table]) => table === 'matches')?.[3].expired).toBe(expected)
-    },
-  )
+    for (const userId of left) requests[userId].hangUp()
+    expect(read.mock.calls.find(([table]) => table === 'matches')?.[3].expired).toBe(expected)
+  })
 })
 
 describe("a player's only move in flight", () => {
   it('does not wait behind the other moves again after a conflict', async () => {
     const { change, writes, store, advance } = await startMatch()
     store.respond = () => (writes.length === 1 ? Promise.resolve(false) : undefined)
-    change('ann', { priority: 'move' })
+    change('ann', { isPatient: true })
     await advance(0)
 
     expect(writes.map(({ deadline }) => deadline.priority)).toEqual(['move', 'high'])
@@ -234,7 +231,7 @@ describe("a player's only move in flight", () => {
 
   it('[LOAD-2304] has no priority unless the match lists its sender', async () => {
     const { change, writes, advance } = await startMatch()
-    change('mallory', { priority: 'move' })
+    change('mallory', { isPatient: true })
     await advance(0)
 
     expect(writes.map(({ deadline }) => deadline.priority)).toEqual(['normal'])
@@ -243,7 +240,7 @@ describe("a player's only move in flight", () => {
   it('is rejected if the store fails for another reason than load', async () => {
     const { change, store, advance } = await startMatch()
     store.respond = () => Promise.reject(new StoreUnavailableError('no connection'))
-    const request = change('ann', { priority: 'move' })
+    const request = change('ann', { isPatient: true })
     await advance(0)
 
     expect(request.outcome).toBe('store_unavailable')
@@ -254,7 +251,7 @@ describe("a player's only move in flight", () => {
     const decide = jest.fn((): Match => {
       throw new RulesOverloadedError()
     })
-    const request = change('ann', { priority: 'move', decide })
+    const request = change('ann', { isPatient: true, decide })
     await advance(4_000)
 
     expect(request.outcome).toBe('pending')

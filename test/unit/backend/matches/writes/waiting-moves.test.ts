@@ -28,19 +28,15 @@ async function startMatch() {
   const match = await cluster.lobby('ann', 'bob')
   await match.start('ann')
 
-  /** Returns a function that reads the move's outcome. A move with the priority `move` is its sender's only one. */
-  function send(
-    userId: string,
-    move: Move,
-    { priority = 'move', shedderMs = 0 }: { priority?: Priority; shedderMs?: number } = {},
-  ) {
+  /** Returns a function that reads the move's outcome. */
+  function send(userId: string, move: Move, { isPatient = true, shedderMs = 0 } = {}) {
     let outcome: unknown = 'pending'
     regional.appDeps.matches
       .move(
         match.matchId,
         { userId, moveJson: JSON.stringify(move), stateVersion: 0 },
-        { deadline: runtime.deadline(60_000, { priority }) },
-        { admit: () => runtime.sleep(shedderMs) },
+        { deadline: runtime.deadline(60_000, { priority: 'high' }) },
+        { isPatient, admit: () => runtime.sleep(shedderMs) },
       )
       .then(
         (result) => (outcome = result),
@@ -126,7 +122,7 @@ describe('the pause for a move that waits', () => {
 describe('while the rules are busy', () => {
   it("[LOAD-2303] a move that is not its sender's only one is rejected", async () => {
     const { send, advance } = await startMatch()
-    const outcome = send('ann', 'busy', { priority: 'high' })
+    const outcome = send('ann', 'busy', { isPatient: false })
     await advance(100)
 
     expect(outcome()).toMatchObject({ code: 'rate_limited', limit: 'rules_time' })
@@ -176,7 +172,7 @@ describe('while the store sheds every write', () => {
 
   it('[LOAD-2302] any other move is rejected', async () => {
     const { send, advance } = await startShedding()
-    const outcome = send('ann', 'play', { priority: 'high' })
+    const outcome = send('ann', 'play', { isPatient: false })
     await advance(100)
 
     expect(outcome()).toBeInstanceOf(OverloadedError)

@@ -47,14 +47,14 @@ async function startChess(queue: Partial<Queue> = {}) {
 
   /** The move waits this long for the load shedder. */
   function send(userId: string, move: 'move' | 'chat', waitMs = 0): void {
-    const deadline = runtime.deadline(60_000, { priority: 'move' })
+    const deadline = runtime.deadline(60_000)
     const admit = () => runtime.sleep(waitMs)
     regional.appDeps.matches
       .move(
         match.matchId,
         { userId, moveJson: JSON.stringify(move), stateVersion: 0 },
         { deadline },
-        { admit },
+        { isPatient: true, admit },
       )
       .catch(() => {})
   }
