@@ -17,6 +17,11 @@ import { compareOutcomes } from './statistical-comparison.ts'
 
 /** A game starts only once, but that event usually deals every card, so even a playtest samples it this often. */
 const MIN_START_SAMPLES = 10
+/**
+ * Those extra samples change at most this many numbers for each one that the start has drawn. A boardgame.io game draws
+ * only a seed. Changing it changes the whole deal, which takes hundreds of repeats to compare.
+ */
+const MAX_START_SAMPLES_PER_DRAW = 2
 
 export class LeakCheck {
   /** False until `secrets` has named something that could have another value. Until then, nothing has been checked. */
@@ -45,13 +50,13 @@ export class LeakCheck {
         const isNeeded = sample < sampleCount || event.call.stateJson === 'null'
         if (!isNeeded || sample < (this.#passedSamples.get(event) ?? 0)) continue
         yield
-        yield* this.#checkSample(event, sample)
+        yield* this.#checkSample(event, sample, sample >= sampleCount)
         this.#passedSamples.set(event, sample + 1)
       }
     }
   }
 
-  *#checkSample(played: PlayedEvent, sample: number): Pausable {
+  *#checkSample(played: PlayedEvent, sample: number, isExtra: boolean): Pausable {
     const { call, returned } = played
     const isRejected = returned.stateJson === undefined
     const { type, userId: actorId } = JSON.parse(call.eventJson)
@@ -71,7 +76,7 @@ export class LeakCheck {
     const isOwnMove = type === 'move' && actorId === userId
     compareViews(observer, viewChanges)
     if (isOwnMove) compareErrors(observer, random)
-    if (!observer.real.after) return
+    if (!observer.real.after || (isExtra && sample >= MAX_START_SAMPLES_PER_DRAW * observer.drawCount)) return
 
     for (const second of secondWorlds(observer, isOwnMove, random))
       yield* compareOutcomes(observer, second, random)
