@@ -76,6 +76,8 @@ jobs:
 
   macos:
     runs-on: macos-15
+    # Reports without blocking until it has passed on GitHub. See RELEASING.md.
+    continue-on-error: true
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
@@ -87,9 +89,13 @@ jobs:
           distribution: temurin
           java-version: 17
       - run: npm test
+        # A job that times out is canceled, which continue-on-error does not cover. A step that times out only fails.
+        timeout-minutes: 25
 
   windows:
     runs-on: windows-2025
+    # Reports without blocking until it has passed on GitHub. See RELEASING.md.
+    continue-on-error: true
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
@@ -101,6 +107,7 @@ jobs:
           Remove-Item Env:CI
           npm test
         shell: pwsh
+        timeout-minutes: 25
 
   start:
     strategy:
@@ -113,6 +120,8 @@ jobs:
           # On this version, npm skips the bundler's native package.
           - { os: ubuntu-24.04, node: '20.11' }
     runs-on: ${{ matrix.os }}
+    # macOS and Windows report without blocking until they have passed on GitHub. See RELEASING.md.
+    continue-on-error: ${{ !startsWith(matrix.os, 'ubuntu') }}
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
@@ -123,6 +132,7 @@ jobs:
           node-version: ${{ matrix.node }}
       # The runner stops the servers when the job ends.
       - name: Run npm start in a fresh clone, open the console and start a session
+        timeout-minutes: 12
         run: |
           NODE_ENV=production npm start &
           for port in 8080 8081 8082; do

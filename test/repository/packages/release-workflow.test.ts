@@ -5,7 +5,20 @@ import { readProjectFile } from '#support/project-files.ts'
 interface Job {
   readonly needs?: string | readonly string[]
   readonly strategy?: { readonly matrix: { readonly os?: readonly string[] } }
-  readonly steps?: readonly { readonly run?: string; readonly with?: object }[]
+  readonly 'continue-on-error'?: boolean | string
+  readonly 'timeout-minutes'?: number
+  readonly steps?: readonly {
+    readonly run?: string
+    readonly with?: object
+    readonly 'timeout-minutes'?: number
+  }[]
+}
+
+/** The `continue-on-error` of each job that has not passed on GitHub yet. */
+const OPTIONAL_JOBS = {
+  macos: true,
+  windows: true,
+  start: "${{ !startsWith(matrix.os, 'ubuntu') }}",
 }
 
 function readJobs(workflow: string): Readonly<Record<string, Job>> {
@@ -43,4 +56,28 @@ it.each(['release.yml', 'ci.yml'])('[UPG-186] %s fetches the tags for the rollin
   const job = Object.values(readJobs(workflow)).find((candidate) => runs(candidate, 'test:full'))
 
   expect(job?.steps?.[0]?.with).toMatchObject({ 'fetch-depth': 0 })
+})
+
+it('only the macOS and Windows jobs can fail without blocking a release', () => {
+  // RELEASING.md allows a temporary exception for the audit.
+  const optional = Object.entries(readJobs('ci.yml'))
+    .filter(([name, job]) => name !== 'audit' && job['continue-on-error'])
+    .map(([name, job]) => [name, job['continue-on-error']])
+
+  expect(Object.fromEntries(optional)).toEqual(OPTIONAL_JOBS)
+})
+
+it('an optional job that hangs fails its step before the job is canceled', () => {
+  const jobs = readJobs('ci.yml')
+
+  for (const name of Object.keys(OPTIONAL_JOBS)) {
+    const { steps = [], 'timeout-minutes': limit = 0 } = jobs[name] ?? {}
+    expect(steps.at(-1)?.['timeout-minutes']).toBeLessThan(limit)
+  }
+})
+
+it('RELEASING.md claims the npm names before the first push', () => {
+  const [beforePush] = readProjectFile('RELEASING.md').split('git push')
+
+  expect(beforePush).toMatch(/for name in @gamemesh\/client @gamemesh\/mesh gamemesh; do[^`]*npm publish/)
 })
