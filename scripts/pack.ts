@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util'
 import { npmPack } from '../src/cli/new/npm-pack.ts'
 import { shellQuote } from '../src/cli/terminal.ts'
 import { installTool } from './install-tool.ts'
+import { withNpxCommands } from './release/instructions.ts'
 import { channel } from './release/version.ts'
 
 interface Manifest {
@@ -89,6 +90,12 @@ function unlinkOmittedFiles(folder: string): void {
   }
 }
 
+/** The examples keep their commands, because they run only in a clone. */
+function rewriteCloneCommands(folder: string): void {
+  for (const page of globSync('docs/**/*.md', { cwd: folder }))
+    writeFileSync(join(folder, page), withNpxCommands(readFileSync(join(folder, page), 'utf8')))
+}
+
 function packClient(): string {
   // The client has no `engines`, because a browser game can be built with any version of Node.
   const folder = build('client', sdkManifest('client'))
@@ -108,6 +115,7 @@ function packServer(clientTarball: string): string {
   const files = [...listed, ...examples, WEB_DIST]
   const folder = build('gamemesh', serverManifest(), files)
   unlinkOmittedFiles(folder)
+  if (flags.release) rewriteCloneCommands(folder)
   // Setup's bundle replaces the compiler's output, which imports development dependencies.
   cpSync(join(ROOT, OTEL_BUNDLE), join(folder, OTEL_BUNDLE))
 

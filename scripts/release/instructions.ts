@@ -27,7 +27,7 @@ export const EDITS: Readonly<Record<string, readonly Edit[]>> = {
   'docs/start/quick-start.md': [
     ['You need Git, and Node 20 or later.', 'You need Node 22.23+, 24.14+ or 26+.'],
     [/^Copy the repository's URL.*/m, 'In an empty folder, run:'],
-    [/^git clone .*\nnpm start$/m, 'npx gamemesh start'],
+    [/^git clone .*\ncd gamemesh\nnpm start$/m, 'npx gamemesh start'],
     [/^The first run installs the dependencies\..* It then starts/m, 'It starts'],
     ['`npm start -- --port', '`npx gamemesh start --port'],
     [/\.\/bin\/gamemesh\.js/g, 'npx gamemesh'],
@@ -50,6 +50,13 @@ export function syncInstructions(root: string): void {
     for (const [before, after] of edits) text = text.replace(before, after)
     writeFileSync(join(root, page), text)
   }
+}
+
+/** A reader of the published package has no clone. A line that mentions a clone keeps the clone's command. */
+export function withNpxCommands(page: string): string {
+  return page.replaceAll(/^(?!.*\bclone\b).+/gm, (line) =>
+    line.replaceAll('./bin/gamemesh.js', 'npx gamemesh'),
+  )
 }
 
 export function checkInstructions(root: string): void {

@@ -78,6 +78,18 @@ it.each(['tutorial', 'quick-start', 'boardgame-io'])('[PACK-842] the published %
   expect(read(`package/docs/start/${page}.md`)).not.toContain('clone')
 })
 
+it('the published guides show the command of a clone only where they mention one', async () => {
+  const lines = await shell("grep -rhF './bin/gamemesh.js' package/docs", clone)
+
+  expect(
+    lines
+      .trim()
+      .split('\n')
+      .filter((line) => !line.includes('clone')),
+  ).toEqual([])
+  expect(read('package/docs/operate/console.md')).toContain('npx gamemesh token admin')
+})
+
 it('[PACK-841] npx finds a prerelease on any Node, and "new" runs on Node 20', async () => {
   expect(JSON.parse(read('package/package.json'))).not.toHaveProperty('engines')
 
