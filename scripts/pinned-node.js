@@ -3,7 +3,8 @@ import { execSync, spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 
-export const PINNED_VERSION = '26.15.1'
+/** Before you change it, check with `npm view` that `nodePackage` exists for Linux, Windows and Apple silicon. */
+export const PINNED_VERSION = '26.15.0'
 /**
  * The same range as `engines` in package.json. In earlier versions, the hooks of `gamemesh/register` break CommonJS.
  */
@@ -54,6 +55,9 @@ export function downloadPinnedNode(project) {
       stdio: ['ignore', 'ignore', 'inherit'],
     })
     renameSync(join(cwd, 'node_modules', name, 'bin', BINARY), pinnedNode(project))
+  } catch (error) {
+    const remedy = `install Node ${Number.parseInt(PINNED_VERSION)} from https://nodejs.org`
+    throw new Error(`cannot download Node ${PINNED_VERSION}; ${remedy}, and try again`, { cause: error })
   } finally {
     rmSync(cwd, { recursive: true })
   }

@@ -4,7 +4,7 @@ import { errorMessage, isError } from '../base/errors.ts'
 import type { SeedRange } from '../lab/simulator/campaign.ts'
 import { Progress } from './progress.ts'
 import { onStopSignals } from './signals.ts'
-import { SHELL_COMMAND, shellQuote, printNotice } from './terminal.ts'
+import { printNotice, programArgs, shellLine } from './terminal.ts'
 
 /**
  * Runs the same simulation once for each of many seeds. Worker threads do the work, so that the main thread can show
@@ -84,13 +84,13 @@ export function reportFailedSeeds([first, ...others]: readonly number[], runs: n
 export function repeatCommand(
   seed: number,
   more: readonly string[] = [],
-  program: readonly string[] = [SHELL_COMMAND],
+  program: readonly string[] = programArgs(),
 ): string {
   const args = process.argv.slice(2).filter((arg, index, all) => {
     const isValue = /^--?(seeds?|from|jobs)$/.test(all[index - 1] ?? '')
     return !isValue && !/^--?(seeds?|from|jobs)(=|$)/.test(arg)
   })
-  return [...program, ...args, ...more, '--seed', String(seed)].map(shellQuote).join(' ')
+  return shellLine([...program, ...args, ...more, '--seed', String(seed)])
 }
 
 async function runWorkerTask({ module, functionName, options, from, to, step }: WorkerTask): Promise<void> {

@@ -7,7 +7,7 @@ import { describeSettings, sameSettings, type SessionSettings } from '../backend
 import { isProtected, setProtected } from '../backend/regions/cluster-secret.ts'
 import { useClusterValues, withServerConfig } from './find-cluster.ts'
 import { type Command, runCommand } from './flags.ts'
-import { SHELL_COMMAND, shellQuote } from './terminal.ts'
+import { programArgs, shellLine, shellQuote } from './terminal.ts'
 
 const SETTINGS = {
   name: 'settings',
@@ -79,18 +79,23 @@ export function settingsCommand(
   environment: Environment,
   config: ServerConfig,
   change: 'apply' | 'open',
+  platform = process.platform,
 ): string {
   const { storage } = config
   const assignments = Object.keys(variableGroups[storage.kind])
     .filter((name) => !SECRET_VARIABLES.has(name) && isSet(environment, name))
-    .map((name) => `${name}=${shellQuote(environment[name]?.trim() ?? '')}`)
-  return [
+    .map((name) => `${name}=${shellQuote(environment[name]?.trim() ?? '', platform)}`)
+  const variables = [
     `STORAGE=${storage.kind}`,
     ...assignments,
     ...(change === 'apply' ? [describeSettings(config.sessionSettings)] : []),
-    // docker-compose.yml sets GAMEMESH_COMMAND to a command that works from the host. Running `gamemesh` inside the
-    // container is impossible if the container exits at startup.
-    getOrDefault(environment, 'GAMEMESH_COMMAND', shellQuote(SHELL_COMMAND)),
-    `settings --${change}`,
   ].join(' ')
+  // docker-compose.yml sets GAMEMESH_COMMAND to a command that works from the host. Running `gamemesh` inside the
+  // container is impossible if the container exits at startup.
+  const program = getOrDefault(environment, 'GAMEMESH_COMMAND', shellLine(programArgs(platform), platform))
+  const command = `${program} settings --${change}`
+  // cmd.exe and PowerShell have no common syntax for setting a variable.
+  return platform === 'win32'
+    ? `"${command}" with the environment variables ${variables}`
+    : `${variables} ${command}`
 }

@@ -14,12 +14,15 @@ const START = {
   flags: UP.flags,
 } satisfies Command
 
+/** PowerShell can drop the `--` that makes npm pass flags on to a script. */
+const START_COMMAND = process.platform === 'win32' ? `${SHELL_COMMAND} start` : 'npm start --'
+
 /** `npm start` runs this command. */
 export function start(argv: readonly string[]): Promise<number> {
   return runCommand(START, argv, ({ flags }) => {
     const read = readEnvironment()
     const set = oneServerVariables(read.environment)
-    if (set.length === 0) return runLocalServers(read, flags, 'npm start --')
+    if (set.length === 0) return runLocalServers(read, flags, START_COMMAND)
     const because = `${set.join(', ')} ${set.length === 1 ? 'is' : 'are'} set (environment or .env)`
     if (Object.values(flags).some((value) => value !== undefined)) {
       printNotice(

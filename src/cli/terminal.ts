@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join, resolve, win32 } from 'node:path'
 import { styleText } from 'node:util'
 import { ENV_FILE } from '../platform/config/env.ts'
 import type { SettingProblem } from '../platform/config/settings.ts'
@@ -32,17 +32,37 @@ const LAUNCHER = join(import.meta.dirname, '../../bin/gamemesh.js')
 const IN_PROJECT = './bin/gamemesh.js'
 
 /** The shell command that runs this program. Messages use it to suggest commands. */
-export const SHELL_COMMAND = findShellCommand()
+export const SHELL_COMMAND = process.platform === 'win32' ? shellLine(programArgs()) : programArgs().join(' ')
 
-function findShellCommand(): string {
+/** Returns the unquoted arguments that run this program. Windows ignores a script's `#!` line, so it needs `node`. */
+export function programArgs(platform = process.platform): string[] {
   // The launcher script is missing only in the Docker image, where `gamemesh` is on the PATH.
-  if (!existsSync(LAUNCHER)) return 'gamemesh'
-  return resolve(IN_PROJECT) === LAUNCHER ? IN_PROJECT : LAUNCHER
+  if (!existsSync(LAUNCHER)) return ['gamemesh']
+  const isInProject = resolve(IN_PROJECT) === LAUNCHER
+  if (platform === 'win32') return ['node', isInProject ? win32.normalize(IN_PROJECT) : LAUNCHER]
+  return [isInProject ? IN_PROJECT : LAUNCHER]
+}
+
+/** Joins arguments into a command, and quotes those that need it. */
+export function shellLine(args: readonly string[], platform = process.platform): string {
+  return args.map((arg) => shellQuote(arg, platform)).join(' ')
 }
 
 /** Quotes an argument if it contains shell metacharacters. */
-export function shellQuote(text: string): string {
+export function shellQuote(text: string, platform = process.platform): string {
+  if (platform === 'win32') return windowsQuote(text)
   return /^[\w./:,=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`
+}
+
+/**
+ * Only double quotes work in both cmd.exe and PowerShell. Inside them, cmd.exe still expands `%NAME%` and PowerShell
+ * expands `$name`, and no escape suits both.
+ */
+function windowsQuote(text: string): string {
+  // PowerShell splits an argument such as `-routes=10.0.0.1` at its first dot.
+  if (/^[\w./\\:=+-]+$/.test(text) && !/^-\w.*\./.test(text)) return text
+  // A final backslash would escape the closing quote.
+  return `"${text.replace(/\\+$/, '$&$&')}"`
 }
 
 /** Prints a status or error message to standard error. Results go to standard output instead. */

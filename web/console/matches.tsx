@@ -1,5 +1,6 @@
 import type { QueueList } from '../../src/backend/schemas/queue.ts'
 import { readField } from '../components/form-fields.ts'
+import { isWindows } from '../components/platform.ts'
 import { formatTime, strings } from './language.ts'
 import { MatchDetails, MatchStatus } from './match-details.tsx'
 import { usePolling } from './polling.ts'
@@ -7,7 +8,8 @@ import { ClusterFailures, useRulesFailures } from './rules-failures.tsx'
 import { LoadError, ShortId, Table } from './table.tsx'
 
 const labels = strings.matches
-const EXAMPLE = `echo '{"duel": {"teams": 2, "team_size": 1}}' > queues.json\nexport MATCH_QUEUES=$PWD/queues.json`
+const QUEUES = '{"duel": {"teams": 2, "team_size": 1}}'
+const EXAMPLE = isWindows ? QUEUES : `echo '${QUEUES}' > queues.json\nexport MATCH_QUEUES=$PWD/queues.json`
 
 /** Shows the match whose ID is `argument`, or the queues and recent matches if there is no ID. */
 export function Matches({ argument }: { readonly argument: string }) {

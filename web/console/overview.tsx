@@ -11,6 +11,7 @@ import { linearScale } from '../../src/base/scale.ts'
 import { LineChart } from '../components/charts.tsx'
 import { Action, Copyable } from '../components/controls.tsx'
 import { WorldMap } from '../components/map.tsx'
+import { isWindows } from '../components/platform.ts'
 import { regionColor } from '../components/regions.ts'
 import { Stats } from '../components/stats.tsx'
 import { Charts } from './charts.tsx'
@@ -90,7 +91,11 @@ export function Overview() {
           {!demoState && <FailoverGuide cluster={clusterState} />}
           <div class="panel stack">
             <Copyable title={labels.inGame} text={clientSample(SERVER_URL, login, sampleQueue)} />
-            <Copyable title={labels.withCurl[login ?? 'none']} text={curlSample(SERVER_URL, login)} />
+            {isWindows ? (
+              <a href={`${SERVER_URL}/docs`}>{labels.tryRequest}</a>
+            ) : (
+              <Copyable title={labels.withCurl[login ?? 'none']} text={curlSample(SERVER_URL, login)} />
+            )}
           </div>
           {demoState && <Charts />}
         </div>

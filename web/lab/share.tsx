@@ -1,4 +1,5 @@
 import { CopyButton } from '../components/copy-button.tsx'
+import { isWindows } from '../components/platform.ts'
 import { strings } from './strings.ts'
 
 /** Buttons for sharing the run, either as a link or as a shell command. */
@@ -12,9 +13,14 @@ export function Share({ command }: { readonly command: () => string }) {
 }
 
 /** Builds a shell command, such as `./bin/gamemesh.js sim --nodes 40`, for use in a clone of the repository. */
-export function commandLine(start: string, flags: Iterable<readonly [name: string, value: string]>): string {
+export function commandLine(
+  start: string,
+  flags: Iterable<readonly [name: string, value: string]>,
+  onWindows = isWindows,
+): string {
+  const [program, quote] = onWindows ? [String.raw`node bin\gamemesh.js`, '"'] : ['./bin/gamemesh.js', "'"]
   const args = [...flags].map(
-    ([name, value]) => `--${name} ${/^[\w.:-]+$/.test(value) ? value : `'${value}'`}`,
+    ([name, value]) => `--${name} ${/^[\w.:-]+$/.test(value) ? value : quote + value + quote}`,
   )
-  return ['./bin/gamemesh.js', start, ...args].join(' ')
+  return [program, start, ...args].join(' ')
 }

@@ -1,5 +1,6 @@
 import { accessSync, constants, statSync } from 'node:fs'
 import { errorMessage } from '../../base/errors.ts'
+import { secretCommand } from '../../base/secret-command.ts'
 import type { Queues } from '../matchmaking/queue.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import type { Environment } from '../../platform/config/env.ts'
@@ -51,7 +52,10 @@ export function checkCrossVariableRules(
   if (env.PLAYER_ISSUER !== undefined && env.PLAYER_KEY === undefined && env.AUTH === undefined)
     report('PLAYER_KEY', 'is required when PLAYER_ISSUER is set; without it, tokens are not checked at all')
   if (env.GUESTS && env.PLAYER_KEY === undefined && env.AUTH === undefined)
-    report('PLAYER_KEY', 'is required when GUESTS=true; generate a secret with `openssl rand -base64 32`')
+    report(
+      'PLAYER_KEY',
+      `is required when GUESTS=true; generate a secret with \`${secretCommand('base64', process.platform)}\``,
+    )
   if (env.GUESTS && env.PLAYER_KEY?.kind === 'address')
     report(
       'GUESTS',
@@ -68,7 +72,7 @@ export function checkCrossVariableRules(
   )
     report(
       'MATCH_WEBHOOK_SECRET',
-      'is required when a queue has an allocator or a webhook; generate a secret with `openssl rand -base64 32`',
+      `is required when a queue has an allocator or a webhook; generate a secret with \`${secretCommand('base64', process.platform)}\``,
     )
   const gameProblem = env.GAME_DIR && checkGameFolder(env.GAME_DIR, env.DATA_DIR ?? '.')
   if (gameProblem) report('GAME_DIR', gameProblem)

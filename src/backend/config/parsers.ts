@@ -1,3 +1,4 @@
+import { secretCommand } from '../../base/secret-command.ts'
 import { host, isLoopback, type Parser, quote } from '../../platform/config/parsers.ts'
 import { type Location, parseLocation } from '../regions/location.ts'
 import { isRegionName } from '../regions/region.ts'
@@ -80,7 +81,7 @@ export const webhookSecrets: Parser<readonly string[]> = (value) => {
   const secrets = value.split(',').map((secret) => secret.trim())
   if (secrets.length <= 2 && secrets.every(isWebhookSecret)) return secrets
   throw new Error(
-    `must be a base64 secret of at least ${MIN_WEBHOOK_KEY_BYTES} bytes, or two such secrets separated by a comma; generate a secret with \`openssl rand -base64 32\``,
+    `must be a base64 secret of at least ${MIN_WEBHOOK_KEY_BYTES} bytes, or two such secrets separated by a comma; generate a secret with \`${secretCommand('base64', process.platform)}\``,
   )
 }
 

@@ -5,7 +5,7 @@ import { isObject, tryParseJson } from '../../base/exact-json.ts'
 import { parseAddress } from '../../mesh/transport/addresses.ts'
 import { HelloReader } from '../../mesh/transport/hello.ts'
 import { dial, discard, type SocketLayer } from '../../mesh/transport/socket-layer.ts'
-import { SHELL_COMMAND, printable } from '../terminal.ts'
+import { SHELL_COMMAND, printable, shellQuote } from '../terminal.ts'
 
 const CONNECT_TIMEOUT_MS = 3_000
 /** The response size limit, which is larger than any legitimate response from a node. */
@@ -132,7 +132,7 @@ const CONNECTION_CLOSED_HINT =
 function noControlApiMessage(address: string): string {
   return (
     'this mesh node is embedded in another program and has no control API; start a standalone node in the same mesh, and send ' +
-    `your commands there: ${SHELL_COMMAND} node -name=NAME -nodeAddr=HOST:PORT -routes=${address}`
+    `your commands there: ${SHELL_COMMAND} node -name=NAME -nodeAddr=HOST:PORT ${shellQuote(`-routes=${address}`)}`
   )
 }
 

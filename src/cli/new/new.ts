@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
-import { basename, join, resolve } from 'node:path'
+import { basename, join, resolve, win32 } from 'node:path'
 import { type Command, runCommand } from '../flags.ts'
 import { onStopSignals } from '../signals.ts'
 import { CommandError, EXIT_OK, EXIT_USAGE, printNotice, shellQuote } from '../terminal.ts'
@@ -23,11 +23,18 @@ export function newProject(argv: readonly string[]): Promise<number> {
     printNotice(`creating a game in ${folder}`)
     createProject(folder)
 
-    process.stdout.write(
-      `Your game is ready. To play it, run:\n\n  cd ${shellQuote(dir)} && npm install\n  npm run dev\n`,
-    )
+    process.stdout.write(`Your game is ready. To play it, run:\n\n  ${nextCommands(dir).join('\n  ')}\n`)
     return EXIT_OK
   })
+}
+
+/** Returns the commands that start the new game in `dir`. */
+export function nextCommands(dir: string, platform = process.platform): string[] {
+  if (platform !== 'win32') return [`cd ${shellQuote(dir, platform)} && npm install`, 'npm run dev']
+
+  // In cmd.exe, `cd` does not switch to another drive. Windows PowerShell has no `&&`.
+  const enter = /^[a-z]:/i.test(dir) ? 'pushd' : 'cd'
+  return [`${enter} ${shellQuote(win32.normalize(dir), platform)}`, 'npm install', 'npm run dev']
 }
 
 function isEmptyFolder(path: string): boolean {

@@ -6,8 +6,10 @@ import { shellQuote } from '../terminal.ts'
 /** Packs the package in `folder`, and returns the path of its tarball in `destination`. */
 export function npmPack(folder: string, destination: string): string {
   // This needs a shell, because npm is a batch file on Windows.
-  const quoted = process.platform === 'win32' ? `"${destination}"` : shellQuote(destination)
-  execSync(`npm pack --pack-destination ${quoted} --loglevel=error`, { cwd: folder, stdio: 'pipe' })
+  execSync(`npm pack --pack-destination ${shellQuote(destination)} --loglevel=error`, {
+    cwd: folder,
+    stdio: 'pipe',
+  })
 
   // The format of npm's output depends on its version, but the name of the tarball does not.
   const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))

@@ -19,7 +19,7 @@ import {
   UsageError,
 } from '../flags.ts'
 import { writeAll } from '../line-sink.ts'
-import { EXIT_OK, SHELL_COMMAND } from '../terminal.ts'
+import { EXIT_OK, SHELL_COMMAND, shellQuote } from '../terminal.ts'
 import { CHECK_FLAGS, type CheckOptions, checkOptions } from './check-options.ts'
 import { CLUSTER, type ClusterCommand, readCluster } from './cluster-options.ts'
 import {
@@ -89,7 +89,7 @@ the default, examples/placement-day.json. See docs/operate/placement.md for the 
 
 Examples:
   ${SHELL_COMMAND} sim placement examples/placement-day.json
-  ${SHELL_COMMAND} sim placement my-day.json --policies latency,balanced`,
+  ${SHELL_COMMAND} sim placement my-day.json --policies ${shellQuote('latency,balanced')}`,
 } satisfies Command
 
 const SERVE = {
@@ -276,7 +276,7 @@ Examples:
   ${SHELL_COMMAND} sim --nodes 30 --strategy push-pull --html run.html
   ${SHELL_COMMAND} sim --nodes 100 --seeds 1000
   ${SHELL_COMMAND} sim --kill node-3@500ms
-  ${SHELL_COMMAND} sim cluster --nodes 64 --partition 'node-0..node-31|*@5s-15s' --html cluster.html
+  ${SHELL_COMMAND} sim cluster --nodes 64 --partition ${shellQuote('node-0..node-31|*@5s-15s')} --html cluster.html
   ${SHELL_COMMAND} sim bench strategies --nodes 100`
 
 /** Returns the help for one level. If no level is given, the help lists all levels and the default level's flags. */

@@ -24,6 +24,8 @@ import {
   EXIT_USAGE,
   SHELL_COMMAND,
   reportProblems,
+  programArgs,
+  shellLine,
   shellQuote,
   printNotice,
 } from '../terminal.ts'
@@ -123,10 +125,10 @@ function checkDataFolder(local: LocalServers): string | undefined {
   }
 }
 
-export function formatBanner(local: LocalServers, elapsedMs: number): string {
+export function formatBanner(local: LocalServers, elapsedMs: number, platform = process.platform): string {
   const [main, ...regions] = local.servers
   const url = withLocalhost(main?.url ?? '')
-  const isDemo = local.program === undefined
+  const formatNextSteps = local.program === undefined ? formatSampleRequest : formatFailoverSteps
   return `
 Gamemesh ${version()} is ready (${(elapsedMs / 1000).toFixed(1)} s)
 
@@ -137,16 +139,26 @@ Gamemesh ${version()} is ready (${(elapsedMs / 1000).toFixed(1)} s)
   Data     ${local.dataDir}
   Logs     ${local.logFolder}
 
-${isDemo ? formatSampleRequest(local, url) : formatFailoverSteps(local, url)}
+${formatNextSteps(local, url, platform)}
 
 Ctrl-C stops the servers. Your data is kept.
 `
 }
 
-function formatSampleRequest({ servers: [main], dataDir }: LocalServers, url: string): string {
+function formatSampleRequest(
+  { servers: [main], dataDir }: LocalServers,
+  url: string,
+  platform: NodeJS.Platform,
+): string {
+  const gamemesh = shellLine(programArgs(platform), platform)
+  // No quoting of a JSON body works in both cmd.exe and PowerShell.
+  if (platform === 'win32')
+    return `To start a session, try POST /game/start at ${url}/docs. To list the sessions, run:
+
+  ${gamemesh} sessions list`
+
   const needsToken = isSet(main?.environment ?? {}, 'PLAYER_KEY')
-  const gamemesh = shellQuote(SHELL_COMMAND)
-  const makeToken = `STORAGE=embedded DATA_DIR=${shellQuote(dataDir)} ${gamemesh} token me`
+  const makeToken = `STORAGE=embedded DATA_DIR=${shellQuote(dataDir, platform)} ${gamemesh} token me`
   const token = needsToken ? ` -H "Authorization: Bearer $(${makeToken})"` : ''
   return `Without a browser:
 
@@ -154,9 +166,12 @@ function formatSampleRequest({ servers: [main], dataDir }: LocalServers, url: st
   ${gamemesh} sessions list`
 }
 
-function formatFailoverSteps({ dataDir }: LocalServers, url: string): string {
-  const file = shellQuote(relative('.', downFile(dataDir, 'eu')))
-  return `To kill eu and restart it, use the console at ${url}/console, or run:
+function formatFailoverSteps({ dataDir }: LocalServers, url: string, platform: NodeJS.Platform): string {
+  const inConsole = `To kill eu and restart it, use the console at ${url}/console`
+  if (platform === 'win32') return inConsole
+
+  const file = shellQuote(relative('.', downFile(dataDir, 'eu')), platform)
+  return `${inConsole}, or run:
 
   touch ${file}
   rm ${file}`

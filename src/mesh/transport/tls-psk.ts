@@ -1,5 +1,6 @@
 import { hkdfSync } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
+import { secretCommand } from '../../base/secret-command.ts'
 import { isCluster } from '../wire/strings.ts'
 import type { Rejection, SocketLayer } from './socket-layer.ts'
 import { tlsLayer } from './tls.ts'
@@ -93,7 +94,7 @@ export function renewableKeys(cluster: string, secret: RenewableSecret): PskKeys
 function deriveKey(cluster: string, bytes: Uint8Array): Buffer {
   if (bytes.length < MIN_SECRET_BYTES) {
     throw new Error(
-      `the cluster secret is ${bytes.length} bytes, but must be at least ${MIN_SECRET_BYTES}; generate one with: openssl rand -hex 32`,
+      `the cluster secret is ${bytes.length} bytes, but must be at least ${MIN_SECRET_BYTES}; generate one with: ${secretCommand('hex', process.platform)}`,
     )
   }
   return Buffer.from(hkdfSync('sha256', bytes, 'gamemesh-psk-v1', cluster, KEY_BYTES))

@@ -39,7 +39,7 @@ describe('the servers of "gamemesh up"', () => {
   it('[CLI-871] leave the queues to a program, and print how to kill a region', () => {
     const local = localServers({}, { program: 'server.ts', dataDir: 'data.cluster' })
     for (const { environment } of local.servers) expect(environment).not.toHaveProperty('MATCH_QUEUES')
-    expect(formatBanner(local, 0)).toMatch(/^ {2}touch '?data\.cluster.eu\.down/m)
+    expect(formatBanner(local, 0, 'linux')).toMatch(/^ {2}touch '?data\.cluster.eu\.down/m)
   })
 
   it('[CLI-2] take the port and folder from flags first, and then from PORT and DATA_DIR', () => {
@@ -103,7 +103,7 @@ describe('the servers of "gamemesh up"', () => {
   })
 
   it('[CLI-2] print a banner with their addresses, a sample request, their folders and how to stop them', () => {
-    const text = formatBanner(localServers({}, { dataDir: '/srv/data' }), 1_900)
+    const text = formatBanner(localServers({}, { dataDir: '/srv/data' }), 1_900, 'linux')
     expect(text).toMatch(/^Gamemesh \S+ is ready \(1\.9 s\)$/m)
     expect(text).toMatch(/^ {2}Open +http:\/\/localhost:8080 /m)
     expect(text).toContain('eu :8081, us :8082')

@@ -145,8 +145,8 @@ describe('the pinned Node', () => {
     },
   )
 
-  itWithShell('[CLI-1020] fails the setup if it cannot be downloaded', () => {
-    const stderr = expect.stringContaining('setup failed')
+  itWithShell('[CLI-1020] fails the setup if it cannot be downloaded, and says what to install', () => {
+    const stderr = expect.stringMatching(/setup failed.*install Node 26 from/s)
 
     expect(runOn('20.20.2', 'setup.js', '#!/bin/sh\nexit 1')).toMatchObject({ status: 1, stderr })
     expect(existsSync(join(root, '.setup-running'))).toBe(false)

@@ -30,7 +30,9 @@ describe('MATCH_WEBHOOK_SECRET', () => {
     ['three secrets', Array(3).fill(base64(32)).join(',')],
   ])('[MATCH-60] rejects %s without printing it', (_problem, value) => {
     const problems = findProblems({ MATCH_WEBHOOK_SECRET: value })
-    expect(problems).toEqual({ MATCH_WEBHOOK_SECRET: expect.stringContaining('openssl rand -base64 32') })
+    expect(problems).toEqual({
+      MATCH_WEBHOOK_SECRET: expect.stringMatching(/generate a secret with .*base64/),
+    })
     expect(JSON.stringify(problems)).not.toContain(value.slice(0, 8))
   })
 

@@ -34,6 +34,7 @@ export interface OverviewMessages {
   readonly eventsTitle: string
   readonly noEvents: string
   readonly withCurl: Readonly<Record<'none' | 'guests' | 'tokens', string>>
+  readonly tryRequest: string
   readonly inGame: string
   readonly maxResponseTime: string
   readonly responseTimesTitle: string
@@ -83,6 +84,7 @@ export const OVERVIEW_EN: OverviewMessages = {
     guests: 'With curl, in your project’s folder',
     tokens: 'With curl and a player’s token',
   },
+  tryRequest: 'Try a request in the API reference',
   inGame: 'In your game',
   maxResponseTime: 'Maximum response time',
   responseTimesTitle: 'Player response times',
@@ -133,6 +135,7 @@ export const OVERVIEW_RU: OverviewMessages = {
     guests: 'Через curl, из папки проекта',
     tokens: 'Через curl, с токеном игрока',
   },
+  tryRequest: 'Отправить запрос из справочника API',
   inGame: 'В коде игры',
   maxResponseTime: 'Максимальное время ответа',
   responseTimesTitle: 'Время ответа игрокам',
