@@ -6,6 +6,14 @@ import { type Cards, describeServer, startSession } from './player.ts'
 import { showRegion } from './region.ts'
 import { type Game, nameOf, seating, show, showAway, showError, showMatch, showTable } from './table.ts'
 
+const EARLY_ENDS: Record<string, string> = {
+  left: 'You left the game.',
+  removed: 'You missed too many turns.',
+  expired: 'The game reached its time limit.',
+  // The rules always name a winner, so only an operator can finish a game without one.
+  finished: 'An operator ended the game.',
+}
+
 const nameInput = elementOf(HTMLInputElement, 'name')
 const setHash = (hash = '') => history.replaceState(null, '', location.pathname + location.search + hash)
 const query = new URLSearchParams(location.search)
@@ -35,11 +43,11 @@ function showLobby({ host = '', rematchOf }: Game) {
 /** Keeps the result across a reload. */
 function saveResult(match: Game, reason: string, winner: string | undefined) {
   const { me, players } = seating
-  const cause =
-    { left: 'You left the game.', removed: 'You missed too many turns.' }[reason] ?? 'The game expired.'
-  const status = winner === me ? 'You win!' : winner ? `${nameOf(winner)} wins` : cause
+  const isPlayedOut = reason === 'finished' && winner
+  const detail = isPlayedOut ? '' : (EARLY_ENDS[reason] ?? 'The server could not continue the game.')
+  const status = winner === me ? 'You win!' : winner ? `${nameOf(winner)} wins` : 'Game over'
 
-  sessionStorage['result'] = JSON.stringify({ status, players, table: winner && match.state })
+  sessionStorage['result'] = JSON.stringify({ status, detail, players, table: winner && match.state })
 }
 
 function showResultOrHome() {
@@ -48,7 +56,7 @@ function showResultOrHome() {
 
   seating.players = saved.players
   if (saved.table) showTable(saved.table)
-  show(saved.table ? 'result' : 'home', saved.status)
+  show(saved.table ? 'result' : 'home', saved.status, saved.detail)
 }
 
 function showRematchOffer(userIds: readonly string[]) {

@@ -74,7 +74,7 @@ function follow(followed: LocalGame<typeof rules>, userId: string) {
     if (!controlsScreen() || match.status === 'running') return
 
     stopGame()
-    const status = result ? `${nickname(result.winner)} wins` : 'The game expired'
+    const status = result ? `${nickname(result.winner)} wins` : 'The game reached its time limit'
     cover(status, lastAction(match), { label: 'Play again', run: startNewGame })
   })
 }

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * @typedef {{ userId: string, hand: string[], misses: number, isOpen?: boolean, leftBy?: string }} Seat
+ * @typedef {{ userId: string, hand: string[], misses: number, isOpen?: boolean, isAway?: boolean, leftBy?: string }} Seat
  * @typedef {{ seats: Seat[], deck: string[], pile: string[], suit: string, turn: string }} Table
  * @typedef {Table & { deadlineMs: number, last?: { userId: string, action: string } }} State
  * @typedef {'draw' | { card: string, suit?: string }} Move
@@ -33,6 +33,9 @@ export function reduce(state, event, context) {
       return onJoin(state, event.userId, context)
     case 'leave':
       return onLeave(state, event.userId)
+    case 'away':
+    case 'back':
+      return onPresence(state, event.userId, event.type === 'away')
     case 'move':
       return onMove(state, event.userId, event.move, context)
     case 'timer':
@@ -48,7 +51,8 @@ export function reduce(state, event, context) {
  * @param {string} me
  */
 export function view(state, me) {
-  const { pile, suit, turn, deadlineMs, last } = state
+  const { pile, suit, turn, last } = state
+  const deadlineMs = isTimed(state) ? state.deadlineMs : null
   const own = seatOf(state, me)
   const seats = seatsAfter(state, me).filter((seat) => seat !== own)
 
@@ -114,6 +118,9 @@ function onStart(context) {
 
 /** @type {(state: State, userId: string, context: Context) => Outcome} */
 function onJoin(state, userId, context) {
+  // A lone player's turn had no time limit, so its countdown starts now.
+  if (!isTimed(state) && !isComputersTurn(state)) state.deadlineMs = context.nowMs + TURN_MS
+
   // A player who returns gets their own hand back, unless someone else has taken it since.
   const openSeats = state.seats.filter(({ isOpen }) => isOpen)
   const seat = openSeats.find(({ leftBy }) => leftBy === userId) ?? openSeats[0]
@@ -131,6 +138,13 @@ function onLeave(state, userId) {
 
   state.last = { userId, action: 'left the game' }
   return seatComputer(state, seat)
+}
+
+/** @type {(state: State, userId: string, isAway: boolean) => Outcome} */
+function onPresence(state, userId, isAway) {
+  const seat = seatOf(state, userId)
+  if (seat) seat.isAway = isAway
+  return keepPlaying(state)
 }
 
 /** @type {(state: State, userId: string, move: unknown, context: Context) => Outcome} */
@@ -200,16 +214,28 @@ function playCard(state, { userId, hand }, move, context) {
 
 /** @type {(state: State, log?: Log) => Outcome} */
 function keepPlaying(state, log = []) {
-  const isComputerNext = seatOf(state, state.turn)?.isOpen
-  const turnStartMs = state.deadlineMs - TURN_MS
+  const { seats, turn, deadlineMs } = state
+  // An untimed game keeps running after its player closes the tab, and nobody wants to join that table.
+  const isAnyoneHere = seats.some(({ isOpen, isAway }) => !isOpen && !isAway)
+  const backfill = isAnyoneHere && seats.some(({ isOpen }) => isOpen)
 
-  return {
-    state,
-    log,
-    turn: isComputerNext ? [] : [state.turn],
-    timerAtMs: isComputerNext ? turnStartMs + COMPUTER_TURN_MS : state.deadlineMs,
-    backfill: state.seats.some((seat) => seat.isOpen),
-  }
+  const turnStartMs = deadlineMs - TURN_MS
+  if (isComputersTurn(state))
+    return { state, log, backfill, turn: [], timerAtMs: turnStartMs + COMPUTER_TURN_MS }
+  return { state, log, backfill, turn: [turn], timerAtMs: isTimed(state) ? deadlineMs : null }
+}
+
+/**
+ * A turn has a time limit only if another person is waiting for it.
+ * @type {(state: State) => boolean}
+ */
+function isTimed({ seats }) {
+  return seats.filter(({ isOpen }) => !isOpen).length > 1
+}
+
+/** @type {(state: State) => boolean} */
+function isComputersTurn(state) {
+  return seatOf(state, state.turn)?.isOpen === true
 }
 
 /** @type {(state: State, owner: Omit<Seat, 'hand' | 'misses'>, context: Context) => void} */
@@ -236,7 +262,7 @@ function seatComputer(state, seat, log = []) {
  */
 function handOver(state, seat, owner) {
   if (state.turn === seat.userId) state.turn = owner.userId
-  Object.assign(seat, owner, { misses: 0 })
+  Object.assign(seat, owner, { misses: 0, isAway: false })
 }
 
 /**

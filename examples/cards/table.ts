@@ -75,7 +75,9 @@ export function removeHand() {
 /** Returns a function that stops the countdown. */
 export function showCountdown(match: Game): () => void {
   const timer = setInterval(() => {
-    element('timer').setAttribute('value', String((match.state?.deadlineMs ?? 0) - (match.nowMs() ?? 0)))
+    const deadlineMs = match.state?.deadlineMs
+    element('timer').style.visibility = deadlineMs ? '' : 'hidden'
+    if (deadlineMs) element('timer').setAttribute('value', String(deadlineMs - (match.nowMs() ?? 0)))
   }, 100)
   return () => clearInterval(timer)
 }

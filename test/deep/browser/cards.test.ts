@@ -15,6 +15,7 @@ import {
   WINNER,
   writeCardsQueue,
 } from '#support/browser/cards-table.ts'
+import { takeScreenshots } from '#support/browser/screenshots.ts'
 import { ProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
 import type { ServerProcess } from '#support/server-process.ts'
@@ -238,6 +239,28 @@ it('[GAME-902] shows the computer that plays for a player who left', async () =>
   await expectAccessible(friend)
 })
 
+it('[GAME-2661] says why a game ended while the tab showed another page', async () => {
+  const host = await open('Ray', `${main.url}/cards?region=us#new`)
+  await status(host, 'Invite your friends')
+  const sleeper = await open(SLEEPER, host.url())
+  await click(host, 'Start the game')
+  await status(sleeper, 'Ray’s turn')
+
+  await sleeper.goto(`${main.url}/health`)
+  for (const cards of [6, 7]) {
+    await click(host, 'Draw')
+    await host.getByRole('img', { name: `Cards: ${cards}` }).waitFor()
+  }
+  await click(host, 'Draw')
+  await host.getByText('Open seat').waitFor()
+
+  await sleeper.goBack()
+  await status(sleeper, 'You missed too many turns.')
+  await sleeper.reload()
+  await status(sleeper, 'You missed too many turns.')
+  await takeScreenshots([sleeper], 'cards-missed')
+})
+
 it('[GAME-487] shows who is away, and lets the next player start if the host is', async () => {
   const hal = await open('Hal', `${main.url}/cards?region=us#new`)
   await status(hal, 'Invite your friends')
@@ -388,12 +411,14 @@ it('[GAME-1875] pass and play covers the hands after a move, a reload and a time
   await click(page, 'Play again')
   expect(await uncover(page)).toHaveLength(5)
 
-  // Everyone walks away, so computers take the seats one by one.
+  // Everyone walks away, so computers take the seats one by one, and the game waits for the last player.
   for (let turn = 0; turn < 12; turn++) await device.clock.fastForward(21_000)
-  await expectCovered(page, /Computer \d wins/)
+  await expectCovered(page, 'Pass to Player 3')
   await device.setOffline(false)
   await page.reload()
-  await expectCovered(page, /Computer \d wins/)
+  await expectCovered(page, 'Pass to Player 3')
+  await uncover(page)
+  expect(await page.getByText('Open seat').count()).toBe(2)
 })
 
 it('[GAME-1876] pass and play offers a way on from a damaged save, another tab and full storage', async () => {

@@ -6,7 +6,7 @@ import { expect, it } from '@jest/globals'
 import type { Page } from 'playwright-core'
 import { expectAccessible } from '#support/browser/accessibility.ts'
 import { openBrowser } from '#support/browser/browser.ts'
-import { click, status, writeCardsQueue } from '#support/browser/cards-table.ts'
+import { click, openAs, PHONE, SLEEPER, status, writeCardsQueue } from '#support/browser/cards-table.ts'
 import { takeScreenshots } from '#support/browser/screenshots.ts'
 import { startCluster } from '#support/e2e/live-server.ts'
 
@@ -82,4 +82,38 @@ it('[GAME-2184, GAME-2185, GAME-2186, CON-2182, CON-2183] one visitor plays the 
   expect(await secondTab.getByText('Computer').count()).toBe(0)
   await expectAccessible(game)
   await expectAccessible(overview)
+})
+
+it('[GAME-2660, GAME-2661] the computer waits while a visitor reads the console, and an early end has a reason', async () => {
+  await using cleanup = new AsyncDisposableStack()
+  const folder = cleanup.use(mkdtempDisposableSync(join(tmpdir(), 'gamemesh-first-visit-')))
+  const MATCH_QUEUES = writeCardsQueue(folder.path, {})
+  const { url } = cleanup.adopt(await startCluster({ MATCH_QUEUES }), (cluster) => cluster.close())
+  const browser = cleanup.use(await openBrowser())
+  const game = await browser.newPage({ ...PHONE, locale: 'en-US', reducedMotion: 'reduce' })
+
+  // Any time limit on this player's turns expires at once, so the test does not have to wait for one.
+  await openAs(game, SLEEPER, `${url}/cards?region=eu#quick`)
+  await status(game, /Your turn|wins/)
+  const hand = await readHand(game)
+
+  await game.goto(url)
+  await game.getByRole('button', { name: /^Kill region eu/ }).click()
+  await game.getByRole('heading', { level: 1 }).getByText('eu is unavailable').waitFor()
+  await game.goBack()
+
+  await status(game, /Your turn|wins/)
+  expect(await game.locator('#status').innerText()).toBe('Your turn')
+  expect(await readHand(game)).toEqual(hand)
+  await game.locator('#timer').waitFor({ state: 'hidden' })
+  await click(game, 'Draw')
+  await status(game, /Computer (played|drew)/)
+  await takeScreenshots([game], 'first-visit-returned')
+
+  await click(game, 'Leave')
+  await status(game, 'You left the game.')
+  await game.reload()
+  await status(game, 'Computer wins')
+  await status(game, 'You left the game.')
+  await takeScreenshots([game], 'first-visit-left')
 })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { readProjectFile } from '../project-files.ts'
 
-/** The turns of this player time out at once. No other turn times out, however slow the machine is. */
+/** The turns of this player time out at once, if they have a time limit. No other turn times out, however slow the machine is. */
 export const SLEEPER = 'Dee'
 /** This player starts with only one card, an 8. */
 export const WINNER = 'Max'
@@ -24,7 +24,7 @@ export function reduce(state, event, context) {
   const random = () => stream.next()
   const outcome = rules.reduce(state, event, { ...context, random })
   const isComputerNext = outcome.turn?.length === 0
-  if (outcome.error || isComputerNext) return outcome
+  if (outcome.error || isComputerNext || outcome.timerAtMs === null) return outcome
   const winner = outcome.state.seats.find(({ userId }) => userId === '${WINNER}')
   if (winner && event.type === 'start') winner.hand = ['8 of hearts']
   return { ...outcome, timerAtMs: outcome.state.turn === '${SLEEPER}' ? context.nowMs : null }

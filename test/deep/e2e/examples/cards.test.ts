@@ -9,6 +9,7 @@ type Game = TestMatch<typeof rules>
 const RULES = new URL('../../../../examples/cards/rules.js', import.meta.url)
 const CARD = /\w+ of (?:spades|hearts|clubs|diamonds)/g
 const MAX_EVENTS = 2_000
+const FIVE_MINUTES_MS = 300_000
 
 function start(players: string[], seed = 1): Promise<Game> {
   return startMatch(RULES, { players, seed })
@@ -42,7 +43,7 @@ describe('the card game', () => {
         if (roll === 0 && players.length > 1)
           game.leave(players[integerBelow(choices, players.length)]?.userId ?? '')
         else if (roll < 2 && game.backfill) game.join(`new-${count}`)
-        else if (roll < 5 || game.turn.length === 0) runOutOfTime(game)
+        else if (game.turn.length === 0 || (roll < 5 && players.length > 1)) runOutOfTime(game)
         else game.move(state.turn, game.moves(state.turn)[0] as rules.Move)
 
         const { seats, deck, pile, turn } = game.state
@@ -71,6 +72,40 @@ describe('the card game', () => {
     game.join('bob')
     expect(userIdsOf(game.state.seats)).toEqual(['ann', 'bob'])
     expect(game.backfill).toBe(false)
+  })
+
+  it.each([
+    ['found no opponent', []],
+    ['is the last one left', ['bob']],
+  ])('[GAME-2660] waits five minutes for a player who %s', async (_, others) => {
+    const game = await start(['ann', ...others])
+    for (const userId of others) game.leave(userId)
+    const { hand } = game.view('ann')
+
+    game.away('ann')
+    game.advance(FIVE_MINUTES_MS)
+    expect(game.endReason).toBeFalsy()
+    expect(game.backfill).toBe(false)
+
+    game.back('ann')
+    expect(game.backfill).toBe(true)
+    expect(game.view('ann')).toMatchObject({ hand, turn: 'ann', deadlineMs: null })
+    game.move('ann', 'draw')
+    runOutOfTime(game)
+    expect(game.state.last?.userId).toContain('Computer')
+  })
+
+  it('[GAME-2660] gives a lone player a whole turn when another person joins', async () => {
+    const game = await start(['ann'])
+    game.advance(FIVE_MINUTES_MS)
+    game.join('bob')
+
+    const deadlineMs = game.nowMs + 20_000
+    expect([game.turn, game.timerAtMs, game.view('ann').deadlineMs]).toEqual([
+      ['ann'],
+      deadlineMs,
+      deadlineMs,
+    ])
   })
 
   it.each([
@@ -217,13 +252,10 @@ describe('the card game', () => {
     expect(() => userIdSchema.parse(Object(game.result).winner)).toThrow('control characters')
   })
 
-  it.each([
-    ['leaves', (game: Game) => game.leave('bob')],
-    ['stops playing', (game: Game) => game.advance(120_000)],
-  ])('[GAME-902] a computer wins if the last player %s', async (_, quit) => {
+  it('[GAME-902] a computer wins if the last player leaves', async () => {
     const game = await start(['ann', 'bob'])
     game.leave('ann')
-    quit(game)
+    game.leave('bob')
 
     expect([game.players, game.result]).toEqual([[], { winner: '\tComputer 1' }])
   })
