@@ -20,6 +20,7 @@ import {
   TIMEOUT_MS,
 } from '#support/cassandra/keyspaces.ts'
 import { noStoreEvents } from '#support/no-events.ts'
+import { recordingLogger } from '#support/recording-logger.ts'
 
 async function closed(opening: Promise<SessionStore>): Promise<void> {
   await (await opening).close()
@@ -142,16 +143,11 @@ describe('a migration', () => {
   const migrate = async (...steps: SchemaStep[]) => {
     const { options } = keyspace
     const connection = await connect(options, runtime, silentLogger)
-    const schema = new Schema(
-      connection.client,
-      options,
-      consistencyLevels(options),
-      runtime,
-      silentLogger,
-      steps,
-    )
+    const { log, lines } = recordingLogger()
+    const schema = new Schema(connection.client, options, consistencyLevels(options), runtime, log, steps)
     try {
       await schema.prepare()
+      return lines.map((line): string => JSON.parse(line).message)
     } finally {
       await connection.close()
     }
@@ -165,6 +161,16 @@ describe('a migration', () => {
     const query = 'SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?'
     return (await keyspace.cql(query, [keyspace.name])).map((row): string => row['table_name'])
   }
+
+  it('[CAS-2660] is announced before it changes anything, and only if a step is pending', async () => {
+    const announcement = 'creating or updating the Cassandra tables; this can take a minute'
+    const steps = [addTable(1, 'first'), addTable(2, 'second')]
+
+    const firstStart = await migrate(...steps.slice(0, 1))
+    expect(firstStart.slice(0, firstStart.indexOf('keyspace created'))).toContain(announcement)
+    expect(await migrate(...steps)).toContain(announcement)
+    expect(await migrate(...steps)).not.toContain(announcement)
+  })
 
   it('[CAS-1] runs only the steps that are not recorded yet', async () => {
     await migrate(addTable(1, 'first'))

@@ -171,6 +171,7 @@ export class Schema {
     // because creating a table twice would give it two different IDs.
     await this.#waitForAgreement(node)
     if (comment === undefined) await this.#checkForeignTables(migrator, node)
+    this.#log.info('creating or updating the Cassandra tables; this can take a minute', { keyspace })
     if (!(await this.replication())) await this.#createKeyspace(node)
     await this.#client.execute(createStepsTable(keyspace, isImport), [], node)
     // A server with another format may have created the table first.
