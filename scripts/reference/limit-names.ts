@@ -90,7 +90,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   pending_changes: {
     response: '429',
     protects: "A match's or ticket's queue, from one player's overlapping requests",
-    size: `${MAX_QUEUED_PER_PLAYER} at a time, or fewer if the player's moves are slow or log a lot. The copies of a waiting move count too, and the oldest one is rejected. Game servers and operators share ${count(MAX_QUEUED_BY_OTHERS)}.`,
+    size: `${MAX_QUEUED_PER_PLAYER} at a time, or fewer if the player's moves are slow or log a lot. A waiting move and its copies have the same limit, beyond which the oldest copy is rejected. Game servers and operators share ${count(MAX_QUEUED_BY_OTHERS)}.`,
     advice: 'Wait for each response before the next request, as the clients do.',
   },
   lobby_updates: {

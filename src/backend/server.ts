@@ -62,6 +62,8 @@ export interface Server {
 
 /** A stalled client is disconnected after the request timeout plus this margin. */
 const STALLED_CLIENT_MS = 10_000
+/** The server accepts requests while a shutdown waits for moves, so the last ones still need time to finish. */
+const MIN_REQUEST_GRACE_MS = 1_000
 
 /** Workers share a port, and so a mesh name. They would miss each other's moves, and mark connected players away. */
 const CLUSTER_WORKER_ERROR =
@@ -117,8 +119,10 @@ export async function createServer<Game = unknown>(
         shouldUpgrade: ({ method, url = '' }) =>
           method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
       })
-      // The waiting moves have had their share of the time limit by now.
-      lifecycle.opened('HTTP server', () => server.close(Math.max(0, closeByMs - performance.now())))
+      // The wait for moves uses the same time limit, so requests get what is left of it.
+      lifecycle.opened('HTTP server', () =>
+        server.close(Math.max(MIN_REQUEST_GRACE_MS, closeByMs - performance.now())),
+      )
       if (closing) throw new Error('the server was closed before it started listening')
       http = server
       composedServer.start()

@@ -125,7 +125,7 @@ export async function every<T>(
 
 /**
  * Decides which work goes first when the store is overloaded.
- * `move` is the queue for the writes of patient moves and timers, which have no limit on their wait there.
+ * `move` is the queue for the store calls of patient moves and timers, which may wait there for longer than others.
  */
 export type Priority = 'move' | 'high' | 'normal' | 'low'
 

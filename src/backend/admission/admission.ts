@@ -23,8 +23,8 @@
 import { type ProblemCode, RequestRejectedError } from '../../platform/http/problems.ts'
 
 /**
- * Each limit has one owner, whose own traffic is what uses it up. The exception is `transfer_window`, which guests
- * share by address. Clients and dashboards rely on these names, so never remove or rename one.
+ * Each limit has one owner, whose own traffic is what uses it up. For a guest, the owner of `transfer_window` is
+ * the address instead. Clients and dashboards rely on these names, so never remove or rename one.
  */
 export const LIMIT_OWNERS = {
   player_requests: 'player',

@@ -6,7 +6,7 @@ import { LimitError } from './admission.ts'
 
 const TOO_MANY_MOVES = `A player can send at most ${MOVES_PER_SECOND} moves per second, including illegal ones.`
 
-/** What a move may do that other requests may not. Only this file grants these to a move. */
+/** What a move may do that other requests may not. This file grants both, and the queues only honor them. */
 export interface MovePrivileges {
   /**
    * A player's only move in flight is patient. It takes its place in the match's queue at once, which counts as its
@@ -16,9 +16,9 @@ export interface MovePrivileges {
    */
   readonly isPatient: boolean
   /**
-   * A move has priority if this server knows that its sender is in the match. It then passes other work in the store
-   * limit, and if it is patient, also in the load shedder. Anyone can create guests and make up match IDs, and their
-   * moves must not delay real ones.
+   * A move has priority if this server knows that its sender is in the match. Its store calls then pass other work.
+   * A patient move with priority also skips the load shedder's backlog. Anyone can create guests and make up match
+   * IDs, and their moves must not delay real ones.
    */
   readonly hasPriority: boolean
 }

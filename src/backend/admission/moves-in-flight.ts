@@ -1,7 +1,7 @@
 // A server with a third of the CPU time that it needs takes several seconds for each move. If it dropped the moves that
 // have waited too long, their players would send them again, with a later arrival time and at a higher cost. The server
 // would soon do nothing but reject retries. It therefore keeps a move until the move is applied, even if its sender
-// disconnects or the server shuts down, and a copy of that move only waits for the same outcome.
+// disconnects, and a copy of that move only waits for the same outcome. A shutdown waits for the move too.
 //
 // Waiting is pointless on a server that has lost the store. Clients do not repeat a move while their socket works, so
 // such a server must reject the move for its player to try another server.
@@ -63,8 +63,8 @@ export class MovesInFlight {
 
   /**
    * If the same move is already pending, returns its outcome. Each copy keeps a request in memory, and later gets a
-   * whole view, so the copies count as pending changes. At that limit, the oldest copy is rejected, because a client
-   * that has reconnected is waiting only for its newest one.
+   * whole view, so the move and its copies together have the limit of a player's pending changes. Beyond that, the
+   * oldest copy is rejected, because a client that has reconnected is waiting only for its newest one.
    */
   addCopy(matchId: string, move: Move): Promise<Match> | undefined {
     const copies = this.#copies.get(keyOf(matchId, move))
@@ -88,10 +88,13 @@ export class MovesInFlight {
     })
   }
 
-  /** Resolves when the moves that are pending now have ended, or when the deadline expires. */
+  /** Resolves when the moves that are pending now have ended. Cancels them if the deadline expires first. */
   async waitForPending(deadline: Deadline): Promise<void> {
-    const ended = Promise.allSettled([...this.#moves].map(({ outcome }) => outcome))
-    await Promise.race([ended, new Promise((resolve) => deadline.onAbort(resolve))])
+    const moves = [...this.#moves]
+    deadline.onAbort(() => {
+      for (const move of moves) move.deadline.cancel('the server is stopping')
+    })
+    await Promise.allSettled(moves.map(({ outcome }) => outcome))
   }
 
   async #track({ isDisconnected, hasPriority, budget }: Sender, apply: ApplyMove): Promise<Match> {

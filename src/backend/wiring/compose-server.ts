@@ -98,6 +98,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       // More moves may have arrived until the sockets closed.
       await requests.movesInFlight.waitForPending(deadline)
       deadline.dispose()
+      cluster.outageMonitor.stop()
 
       // This comes last, so that no player waits for it before reconnecting.
       await matchmaking.matches.handOverTimers()

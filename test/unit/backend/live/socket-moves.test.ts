@@ -249,7 +249,10 @@ describe('a move on an overloaded server', () => {
 
   function delayWrites({ store, runtime }: QuietMatch, delayMs: number): void {
     const compareAndSet = store.compareAndSet.bind(store)
-    store.compareAndSet = (...args) => runtime.sleep(delayMs).then(() => compareAndSet(...args))
+    store.compareAndSet = (...args) =>
+      args[0] === 'matches'
+        ? runtime.sleep(delayMs).then(() => compareAndSet(...args))
+        : compareAndSet(...args)
   }
 
   /** The load shedder starts 16 moves per turn of the event loop, and these take turns until the wait is over. */
@@ -318,7 +321,7 @@ describe('a move on an overloaded server', () => {
       const { events } = JSON.parse(JSON.parse(row?.data ?? '').stateJson)
       return { events, seconds: Math.round((runtime.monotonicNowMs() - startMs) / 1_000) }
     })
-    await advance(20_000)
+    await advance(2 * MAX_MOVE_WAIT_MS)
     return stopped
   }
 
@@ -347,6 +350,19 @@ describe('a move on an overloaded server', () => {
       )
 
     expect(await stopServer(server)).toEqual({ events: ['start', 'move alice', 'move bob'], seconds: 3 })
+  })
+
+  it('[LOAD-2650] can then wait for the rest of the time limit', async () => {
+    const server = await startQuietMatch()
+    const [alice, bob] = [await server.connect('alice', ALICE), await server.connect('bob', BOB)]
+    delayWrites(server, 1_500)
+    await alice.move()
+    void server.runtime.sleep(1_000).then(() => {
+      delayWrites(server, 5_000)
+      bob.say({ type: 'move', match_id: server.matchId, update_id: 'two', state_version: 2, move: 1 })
+    })
+
+    expect(await stopServer(server)).toEqual({ events: ['start', 'move alice', 'move bob'], seconds: 8 })
   })
 
   it('[LOAD-2650] delays a shutdown for no longer than SHUTDOWN_TIMEOUT_SECONDS', async () => {
