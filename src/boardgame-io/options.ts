@@ -32,15 +32,15 @@ export interface BoardgameOptions<G = unknown> {
   readonly undo?: number | undefined
   /**
    * The time for each decision. A new one begins when the game starts to wait for a player, or waits for them in
-   * another turn or stage. A player's own stage changes restart their time at most five times in a row. A stage change
-   * whose move uses `random` is exempt.
+   * another turn or stage. A player's own stage changes restart their time at most five times in a row. Another
+   * player's action resets that count, and so does a stage change whose move uses `random`.
    */
   readonly turnSeconds?: number | undefined
   /**
    * Says whether the game is waiting for an active player. Set it if players stay active while they wait, for example
    * so that they can resign. Only the seats that it names have a timer, are played by bots, and are listed in the
    * match's `turn`, which every player sees. The default is every active player whose stage has moves. That default
-   * also applies whenever the function names nobody.
+   * also applies whenever the function names nobody who can act.
    */
   readonly mustAct?: ((context: PlayerContext<G>) => boolean) | undefined
   /**

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from '@jest/globals'
+import { LeakError } from '#src/testing/leaks/leak-error.ts'
 import { loadTestRules, type TestRules } from '#src/testing/load-rules.ts'
 import { TestMatch } from '#src/testing/test-match.ts'
 
@@ -95,12 +96,12 @@ describe('a random number', () => {
   const play = game(
     'random',
     `
-export function reduce(state, event, { settings: { earlierDraws = 0, revealsCard, firstRole = 'seer' }, random }) {
-  if (!state) return { state: { role: firstRole, hand: [1, 2], copy: null } }
+export function reduce(state, event, { settings: { earlierDraws = 0, revealsCard, firstRole = 'seer', dealsAtStart }, random }) {
+  if (!state && !dealsAtStart) return { state: { role: firstRole, hand: [1, 2], copy: null } }
 
   for (let count = 0; count < earlierDraws; count++) random()
   const role = random() < 0.5 ? 'wolf' : 'seer'
-  return { state: { role, hand: state.hand.slice(revealsCard ? 1 : 0), copy: role } }
+  return { state: { role, hand: [1, 2].slice(revealsCard ? 1 : 0), copy: role } }
 }
 
 export const view = ({ copy }) => ({ copy })
@@ -111,7 +112,20 @@ export const secrets = (state) => [{ in: [state], keys: ['role'], values: ['wolf
     expect(() => play({ earlierDraws: 108 }, 'deal')(1_000)).toThrow(/If state\.role is.*view\.copy/)
   })
 
-  // One of these roles stays as it was, so that the event seems to do nothing but reveal the card.
+  it("[LEAK-2630] of the start leaks in a playtest's extra samples, although its first one changes another draw", () => {
+    const findsLeak = (earlierDraws: number) => {
+      try {
+        play({ earlierDraws, dealsAtStart: true })(1)
+        return false
+      } catch (error) {
+        return error instanceof LeakError
+      }
+    }
+    // With 5 to 10 draws, one sample finds the leak in about 7% of the games, and ten samples in half of them.
+    expect([4, 5, 6, 7, 8, 9].filter(findsLeak).length).toBeGreaterThanOrEqual(3)
+  })
+
+  // One of these two cases draws the role that it already had. Its only visible effect is then the revealed card.
   it.each(['wolf', 'seer'])('[LEAK-2630] leaks while the event reveals a card of a %s', (firstRole) => {
     expect(play({ revealsCard: true, firstRole }, 'deal')).toThrow(/If state\.role is.*view\.copy/)
   })
