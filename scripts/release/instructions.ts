@@ -8,6 +8,8 @@ const NEW_GAME: Edit = [
   './bin/gamemesh.js new ../my-game\ncd ../my-game',
   'npx gamemesh new my-game\ncd my-game',
 ]
+/** The README's reader is in the clone by then, so the game still belongs beside it. */
+const NEW_GAME_BESIDE_CLONE: Edit = ['./bin/gamemesh.js new ../my-game', 'npx gamemesh new ../my-game']
 const ROADMAP: Edit = [/^- \[ \](?=.* npm$)/m, '- [x]']
 const installPackage = (name: string): Edit => [
   /^The package is not on npm\..*?\.tgz$/ms,
@@ -15,8 +17,8 @@ const installPackage = (name: string): Edit => [
 ]
 
 export const EDITS: Readonly<Record<string, readonly Edit[]>> = {
-  'README.md': [NEW_GAME, ROADMAP],
-  'README.ru.md': [NEW_GAME, ROADMAP],
+  'README.md': [NEW_GAME_BESIDE_CLONE, ROADMAP],
+  'README.ru.md': [NEW_GAME_BESIDE_CLONE, ROADMAP],
   'docs/start/tutorial.md': [
     [/a \[clone of this repository\]\(.*?\), Node 20 or later,/, 'Node 20 or later'],
     ['In the root of the clone, run:\n\n', ''],
