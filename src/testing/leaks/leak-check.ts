@@ -18,8 +18,8 @@ import { compareOutcomes } from './statistical-comparison.ts'
 /** A game starts only once, but that event usually deals every card, so even a playtest samples it this often. */
 const MIN_START_SAMPLES = 10
 /**
- * If the start draws few numbers, only this many of its extra samples per number change a draw. A boardgame.io game
- * draws only the two numbers of a seed. Changing one changes the whole deal, which takes hundreds of repeats to check.
+ * For each number that the start has drawn, at most this many extra samples change a draw. A boardgame.io game draws
+ * only the two numbers of a seed. Changing one changes the whole deal, which takes hundreds of repeats to check.
  */
 const MAX_START_SAMPLES_PER_DRAW = 2
 

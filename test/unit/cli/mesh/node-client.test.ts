@@ -83,7 +83,7 @@ describe('the mesh control client', () => {
     try {
       const client = new MeshClient(node.address, plainLayer, TIMEOUT_MS)
       await expect(client.call({ method: 'PUT', path: '/keys/a', body: 1 })).rejects.toThrow(
-        new RegExp(`embedded in another program and has no control API; .* -routes=${node.address}$`),
+        new RegExp(`embedded in another program and has no control API; .* "?-routes=${node.address}"?$`),
       )
     } finally {
       await node.close()
