@@ -86,7 +86,7 @@ it('[CLI-21] doctor fails while a region has no server, until the region is drai
   expect(dead.stdout).toMatch(/^error +region asia is unavailable/m)
   expect(dead.status).toBe(1)
 
-  const [, command = ''] = /remove it: \S+ (.+ oceania)/.exec(dead.stdout) ?? []
+  const [, command = ''] = /remove it: .+gamemesh\.js"? (.+ oceania)/.exec(dead.stdout) ?? []
   expect((await own.run(['regions', 'drain', 'asia'])).status).toBe(0)
   expect((await own.run(command.split(' '))).status).toBe(0)
   const drained = await own.run(['doctor'])

@@ -314,9 +314,10 @@ describe('a move on an overloaded server', () => {
   })
 
   /** Returns the match's events at the moment when the server has stopped, after which its store would close. */
-  async function stopServer({ stop, store, matchId = '', runtime, advance }: QuietMatch) {
+  async function stopServer(server: QuietMatch) {
+    const { store, matchId = '', runtime, advance } = server
     const startMs = runtime.monotonicNowMs()
-    const stopped = stop().then(async () => {
+    const stopped = server.stop().then(async () => {
       const row = await store.read('matches', matchId, 'serial', runtime.deadline(1_000))
       const { events } = JSON.parse(JSON.parse(row?.data ?? '').stateJson)
       return { events, seconds: Math.round((runtime.monotonicNowMs() - startMs) / 1_000) }
