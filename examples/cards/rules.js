@@ -1,6 +1,7 @@
 // @ts-check
 /**
- * @typedef {{ userId: string, hand: string[], misses: number, isOpen?: boolean, isAway?: boolean, leftBy?: string }} Seat
+ * @typedef {{ userId: string, isOpen?: boolean, isAway?: boolean, leftBy?: string }} Owner
+ * @typedef {Owner & { hand: string[], misses: number }} Seat
  * @typedef {{ seats: Seat[], deck: string[], pile: string[], suit: string, turn: string }} Table
  * @typedef {Table & { deadlineMs: number, last?: { userId: string, action: string } }} State
  * @typedef {'draw' | { card: string, suit?: string }} Move
@@ -238,7 +239,7 @@ function isComputersTurn(state) {
   return seatOf(state, state.turn)?.isOpen === true
 }
 
-/** @type {(state: State, owner: Omit<Seat, 'hand' | 'misses'>, context: Context) => void} */
+/** @type {(state: State, owner: Owner, context: Context) => void} */
 function addSeat(state, owner, context) {
   const seat = { ...owner, hand: [], misses: 0 }
   drawInto(state, seat.hand, HAND_SIZE, context)
@@ -258,7 +259,7 @@ function seatComputer(state, seat, log = []) {
 
 /**
  * The seat keeps its turn and its deadline, so a player gains no time by leaving and rejoining.
- * @type {(state: State, seat: Seat, owner: Omit<Seat, 'hand' | 'misses'>) => void}
+ * @type {(state: State, seat: Seat, owner: Owner) => void}
  */
 function handOver(state, seat, owner) {
   if (state.turn === seat.userId) state.turn = owner.userId

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { readProjectFile } from '../project-files.ts'
 
-/** The turns of this player time out at once, if they have a time limit. No other turn times out, however slow the machine is. */
+/** This player's timed turns end at once. No other turn times out, however slow the machine is. */
 export const SLEEPER = 'Dee'
 /** This player starts with only one card, an 8. */
 export const WINNER = 'Max'
