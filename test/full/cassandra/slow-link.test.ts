@@ -78,11 +78,15 @@ for (const flood of FLOODS)
     await eventually('the watcher gets every score', () => seen.size === 20)
     reopenMatches(watcher, [honest.matchId])
     await eventually('the watcher gets the match', () => hasMatch)
-    await eventually(
-      'a spectator gets the match',
-      async () => (await region.send(honest, `GET /game/matches/${honest.matchId}/public`)) === 200,
-    )
+    // On a busy machine, the flood also saturates the server's CPU. It then rejects spectators on purpose (LOAD-1742).
+    const spectate = () =>
+      callApi(server, `GET /game/matches/${honest.matchId}/public`, undefined, honest.token)
+    await eventually('a spectator gets the match, unless the server is saturated', async () => {
+      const { status, body } = await spectate()
+      return status === 200 || body.limit === 'newcomers'
+    })
     stop.abort()
+    await eventually('a spectator gets the match', async () => (await spectate()).status === 200)
 
     const { outcomes, socketStates } = await flooding
     expect(socketStates).toEqual(new Set([flood.closesSocket ? WebSocket.CLOSED : WebSocket.OPEN]))
