@@ -6,7 +6,7 @@ import { CHUNKS_PER_PAGE } from '#src/backend/matches/log/log-chunks.ts'
 import type { AllocationRequest } from '#src/backend/matches/ports.ts'
 import type { Match } from '#src/client/index.ts'
 import type { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
-import { isMoveResponse } from '#support/e2e/websocket-frames.ts'
+import { isMoveResponse, type MessageEdit } from '#support/e2e/websocket-frames.ts'
 import { eventually } from '#support/eventually.ts'
 import { LARGE_QUEUE, SECRET_RULES } from '#support/queues.ts'
 import type { View } from '#support/secret-rules.ts'
@@ -51,9 +51,15 @@ beforeAll(async () => {
 
 afterAll(() => services.disposeAsync())
 
-/** Matches the client under test with an opponent. */
-async function startMatch({ cleanup, join, unique: pool }: Context, queue = 'duel', servers = cluster) {
+/** Matches the client under test with an opponent. `edit` applies from the client's first message on. */
+async function startMatch(
+  { cleanup, join, unique: pool }: Context,
+  queue = 'duel',
+  servers = cluster,
+  edit?: MessageEdit,
+) {
   const network = await servers.openNetwork(cleanup)
+  network.editMessages(edit)
   // The slash and the accent need escaping in the ticket's URL.
   const player = await join(network.url, { user_id: `zoë/${pool}` })
   const session = await servers.startOpponent(cleanup)
@@ -249,11 +255,15 @@ scenario('[CLIENT-667] Move: takes the state from a response that has the match'
 })
 
 scenario('[CLIENT-667] Rate-limited move: is retried over HTTP after `retry_after`', async (context) => {
-  const { network, player, opponent } = await startMatch(context, 'secret-duel')
   const problem = { status: 429, code: 'rate_limited', detail: 'Too many requests.' }
-  network.editMessages((message) =>
-    isMoveResponse(message) ? { ...message, type: 'move_failed', problem, retry_after: 1 } : message,
-  )
+  let hasRejected = false
+  const { network, player, opponent } = await startMatch(context, 'secret-duel', cluster, (message) => {
+    // On a busy machine, the server sends `busy`, after which a client keeps its retries on the socket.
+    if (message['type'] === 'busy') return undefined
+    if (hasRejected || !isMoveResponse(message)) return message
+    hasRejected = true
+    return { ...message, type: 'move_failed', problem, retry_after: 1 }
+  })
 
   await player.call('move', { move: 'mine' })
 
