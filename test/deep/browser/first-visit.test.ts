@@ -88,17 +88,18 @@ it('[GAME-2660, GAME-2661] the computer waits while a visitor reads the console,
   await using cleanup = new AsyncDisposableStack()
   const folder = cleanup.use(mkdtempDisposableSync(join(tmpdir(), 'gamemesh-first-visit-')))
   const MATCH_QUEUES = writeCardsQueue(folder.path, {})
-  const { url } = cleanup.adopt(await startCluster({ MATCH_QUEUES }), (cluster) => cluster.close())
+  const cluster = cleanup.adopt(await startCluster({ MATCH_QUEUES }), (started) => started.close())
   const browser = cleanup.use(await openBrowser())
   const game = await browser.newPage({ ...PHONE, locale: 'en-US', reducedMotion: 'reduce' })
 
   // Any time limit on this player's turns expires at once, so the test does not have to wait for one.
-  await openAs(game, SLEEPER, `${url}/cards?region=eu#quick`)
+  await openAs(game, SLEEPER, `${cluster.url}/cards?region=eu#quick`)
   await status(game, /Your turn|wins/)
   const hand = await readHand(game)
 
-  await game.goto(url)
-  await game.getByRole('button', { name: /^Kill region eu/ }).click()
+  await game.goto(cluster.url)
+  // The console offers its button only while somebody is online, and the only player has just left the game's page.
+  cluster.kill('eu')
   await game.getByRole('heading', { level: 1 }).getByText('eu is unavailable').waitFor()
   await game.goBack()
 
