@@ -261,6 +261,23 @@ it('[GAME-2661] says why a game ended while the tab showed another page', async 
   await takeScreenshots([sleeper], 'cards-missed')
 })
 
+it('[GAME-2661] says that an operator ended the game', async () => {
+  const host = await open('Oda', `${main.url}/cards?region=us#new`)
+  await status(host, 'Invite your friends')
+  await status(await open('Pia', host.url()), 'Waiting for Oda')
+  const startRequest = host.waitForRequest('**/matches/*/start')
+  await click(host, 'Start the game')
+  await status(host, 'Your turn')
+
+  await fetch((await startRequest).url().replace(/start$/, 'end'), {
+    method: 'POST',
+    headers: { authorization: `Bearer ${await cluster.operatorToken()}`, 'content-type': 'application/json' },
+    body: '{}',
+  })
+
+  await status(host, 'An operator ended the game.')
+})
+
 it('[GAME-487] shows who is away, and lets the next player start if the host is', async () => {
   const hal = await open('Hal', `${main.url}/cards?region=us#new`)
   await status(hal, 'Invite your friends')
