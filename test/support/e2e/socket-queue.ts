@@ -1,9 +1,8 @@
 import type { Socket } from 'node:net'
-import { textFrame } from './websocket-frames.ts'
+import { handshakeLength, textFrame } from './websocket-frames.ts'
 
 /** A real server sends fewer, but these keep a short pause of the machine from looking like silence. */
 const QUEUED_INTERVAL_MS = 500
-const HEADERS_END = '\r\n\r\n'
 
 /** Imitates the queue of a busy server: a WebSocket opens, but receives only `queued` messages until it is admitted. */
 export class SocketQueue {
@@ -17,9 +16,9 @@ export class SocketQueue {
       waiting.held.push(data)
       return Buffer.alloc(0)
     }
-    if (!data.toString('latin1').startsWith('HTTP/1.1 101')) return data
+    const end = handshakeLength(data)
+    if (end === 0) return data
 
-    const end = data.indexOf(HEADERS_END) + HEADERS_END.length
     this.#waiting.set(client, { held: [data.subarray(end)], wantsQueued: path.includes('queued=true') })
     return data.subarray(0, end)
   }

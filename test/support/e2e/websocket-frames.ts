@@ -6,6 +6,7 @@ export const CLOSE_FRAME = 0x88
 const MASKED = 0x80
 /** This length means that the real length follows in two bytes. */
 const LONG_LENGTH = 126
+const HANDSHAKE_RESPONSE = /^HTTP\/1\.1 101 .*?\r\n\r\n/s
 
 export type Message = Readonly<Record<string, unknown>>
 
@@ -34,7 +35,16 @@ export function editMessages(data: Buffer, edit: MessageEdit): Buffer {
   return Buffer.concat(frames)
 }
 
+/** Returns the length of the handshake response that the data starts with, or zero. Frames can follow in its chunk. */
+export function handshakeLength(data: Buffer): number {
+  return HANDSHAKE_RESPONSE.exec(data.toString('latin1'))?.[0].length ?? 0
+}
+
 function splitFrames(data: Buffer): Frame[] {
+  const handshakeEnd = handshakeLength(data)
+  if (handshakeEnd > 0)
+    return [{ bytes: data.subarray(0, handshakeEnd) }, ...splitFrames(data.subarray(handshakeEnd))]
+
   const [first = 0, second = 0, third = 0, fourth = 0] = data
   const shortLength = second & ~MASKED
   const isLong = shortLength === LONG_LENGTH
