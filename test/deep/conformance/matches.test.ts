@@ -6,7 +6,7 @@ import { CHUNKS_PER_PAGE } from '#src/backend/matches/log/log-chunks.ts'
 import type { AllocationRequest } from '#src/backend/matches/ports.ts'
 import type { Match } from '#src/client/index.ts'
 import type { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
-import { isMoveResponse, type MessageEdit } from '#support/e2e/websocket-frames.ts'
+import { isMoveResponse } from '#support/e2e/websocket-frames.ts'
 import { eventually } from '#support/eventually.ts'
 import { LARGE_QUEUE, SECRET_RULES } from '#support/queues.ts'
 import type { View } from '#support/secret-rules.ts'
@@ -14,7 +14,7 @@ import { stringOfBytes } from '#support/sized-rules.ts'
 import { startStudioServer } from '#support/studio-server.ts'
 import { Cluster, DUEL, NO_PROCESSES } from '#support/conformance/cluster.ts'
 import type { Driver, Fields, LogEntry } from './driver.ts'
-import { type Context, expectEarlyRetry, scenario, TIMER_SLACK_MS } from './scenario.ts'
+import { type Context, expectEarlyRetry, scenario } from './scenario.ts'
 
 /** Two moves with this many log entries fill a chunk of the log. */
 const ENTRIES_PER_MOVE = 80
@@ -51,15 +51,9 @@ beforeAll(async () => {
 
 afterAll(() => services.disposeAsync())
 
-/** Matches the client under test with an opponent. `edit` applies from the client's first message on. */
-async function startMatch(
-  { cleanup, join, unique: pool }: Context,
-  queue = 'duel',
-  servers = cluster,
-  edit?: MessageEdit,
-) {
+/** Matches the client under test with an opponent. */
+async function startMatch({ cleanup, join, unique: pool }: Context, queue = 'duel', servers = cluster) {
   const network = await servers.openNetwork(cleanup)
-  network.editMessages(edit)
   // The slash and the accent need escaping in the ticket's URL.
   const player = await join(network.url, { user_id: `zoë/${pool}` })
   const session = await servers.startOpponent(cleanup)
@@ -105,20 +99,15 @@ function disconnectBeforeMoveResponse(network: FaultyProxy): void {
   })
 }
 
-/**
- * Expects that a move went on the socket first, and then only over HTTP or once per new socket.
- * Describes the first retry.
- */
-function expectRetry(network: FaultyProxy) {
+/** Expects that a move went on the socket first, and then only over HTTP or once per new socket. */
+function expectRetry(network: FaultyProxy): void {
   const [first, ...retries] = network.moves
-  const [retry] = retries
-  if (!first || !retry) throw new Error('The move was not retried.')
+  if (!first || retries.length === 0) throw new Error('The move was not retried.')
   expect(first.transport).toBe('socket')
   for (const copy of retries) expect(copy.updateId).toBe(first.updateId)
 
   const socketRetries = retries.filter(({ transport }) => transport === 'socket')
   expect(socketRetries.length).toBeLessThanOrEqual(network.sockets(first.atMs).length)
-  return { delayMs: retry.atMs - first.atMs }
 }
 
 async function expectOneMove(userId: string, opponent: Match<{ state: unknown[] }>): Promise<void> {
@@ -252,24 +241,6 @@ scenario('[CLIENT-667] Move: takes the state from a response that has the match'
   const view = (await player.call('move', { move: 'mine' })) as View
 
   expect(view.events.at(-1)).toBe(`move ${player.userId}`)
-})
-
-scenario('[CLIENT-667] Rate-limited move: is retried over HTTP after `retry_after`', async (context) => {
-  const problem = { status: 429, code: 'rate_limited', detail: 'Too many requests.' }
-  let hasRejected = false
-  const { network, player, opponent } = await startMatch(context, 'secret-duel', cluster, (message) => {
-    // On a busy machine, the server sends `busy`, after which a client keeps its retries on the socket.
-    if (message['type'] === 'busy') return undefined
-    if (hasRejected || !isMoveResponse(message)) return message
-    hasRejected = true
-    return { ...message, type: 'move_failed', problem, retry_after: 1 }
-  })
-
-  await player.call('move', { move: 'mine' })
-
-  const { delayMs } = expectRetry(network)
-  expect(delayMs).toBeGreaterThan(1_000 - TIMER_SLACK_MS)
-  await expectOneMove(player.userId, opponent)
 })
 
 scenario(

@@ -6,7 +6,7 @@ import { MAX_VIEW_BYTES } from '#src/backend/matches/match-config.ts'
 import { ATTEMPT_TIMEOUT_MS } from '#src/client/http.ts'
 import { Cluster, DUEL, NO_PROCESSES } from '#support/conformance/cluster.ts'
 import type { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
-import { isMoveResponse, type Message } from '#support/e2e/websocket-frames.ts'
+import { isMoveResponse, type Message, type MessageEdit } from '#support/e2e/websocket-frames.ts'
 import { SECRET_RULES, SIZED_RULES } from '#support/queues.ts'
 import type { View } from '#support/secret-rules.ts'
 import { stringOfBytes } from '#support/sized-rules.ts'
@@ -32,9 +32,11 @@ beforeAll(async () => {
 
 afterAll(() => services.disposeAsync())
 
-async function startMatch({ cleanup, join }: Context, servers = cluster) {
+/** `edit` takes effect before the client connects. */
+async function startMatch({ cleanup, join }: Context, servers = cluster, edit?: MessageEdit) {
   const pool = randomUUID()
   const network = await servers.openNetwork(cleanup)
+  network.editMessages(edit)
   const [player, session] = await Promise.all([join(network.url), servers.startOpponent(cleanup)])
   const [, opponent] = await Promise.all([
     player.call('play', { queue: 'duel', pool }),
@@ -210,6 +212,30 @@ scenario(
 
     const copy = { transport: 'socket', updateId: network.moves[0]?.updateId }
     unlessPaused(() => expect(network.moves).toMatchObject([copy, copy]))
+    await expectOneMove()
+  }),
+)
+
+scenario(
+  '[CLIENT-667] Rate-limited move: is retried over HTTP after `retry_after`',
+  despitePauses(async (context, unlessPaused) => {
+    const problem = { status: 429, code: 'rate_limited', detail: 'Too many requests.' }
+    const { network, player, expectOneMove } = await startMatch(context, cluster, (message) => {
+      // On a loaded machine, the server sends `busy`, after which a client keeps its retries on the socket.
+      if (message['type'] === 'busy') return undefined
+      return isMoveResponse(message) ? { ...message, type: 'move_failed', problem, retry_after: 1 } : message
+    })
+
+    await player.call('move', { move: 'mine' })
+
+    const [first, retry] = network.moves
+    unlessPaused(() => {
+      expect(network.moves).toMatchObject([
+        { transport: 'socket' },
+        { transport: 'http', updateId: first?.updateId },
+      ])
+      expect(Number(retry?.atMs) - Number(first?.atMs)).toBeGreaterThan(1_000 - TIMER_SLACK_MS)
+    })
     await expectOneMove()
   }),
 )
