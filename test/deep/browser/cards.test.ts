@@ -16,6 +16,7 @@ import {
   writeCardsQueue,
 } from '#support/browser/cards-table.ts'
 import { takeScreenshots } from '#support/browser/screenshots.ts'
+import { callApi } from '#support/call-api.ts'
 import { ProcessCluster } from '#support/cluster.ts'
 import { eventually } from '#support/eventually.ts'
 import type { ServerProcess } from '#support/server-process.ts'
@@ -262,6 +263,7 @@ it('[GAME-2661] says why a game ended while the tab showed another page', async 
 })
 
 it('[GAME-2661] says that an operator ended the game', async () => {
+  const token = await cluster.operatorToken()
   const host = await open('Oda', `${main.url}/cards?region=us#new`)
   await status(host, 'Invite your friends')
   await status(await open('Pia', host.url()), 'Waiting for Oda')
@@ -269,11 +271,8 @@ it('[GAME-2661] says that an operator ended the game', async () => {
   await click(host, 'Start the game')
   await status(host, 'Your turn')
 
-  await fetch((await startRequest).url().replace(/start$/, 'end'), {
-    method: 'POST',
-    headers: { authorization: `Bearer ${await cluster.operatorToken()}`, 'content-type': 'application/json' },
-    body: '{}',
-  })
+  const endPath = new URL('end', (await startRequest).url()).pathname
+  expect(await callApi(main, `POST ${endPath}`, {}, token)).toMatchObject({ status: 200 })
 
   await status(host, 'An operator ended the game.')
 })

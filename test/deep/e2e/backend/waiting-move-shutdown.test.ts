@@ -59,8 +59,10 @@ it('[LOAD-2650] a move that is waiting on a socket at SIGTERM is confirmed, and 
   expect(await exited).toBe(0)
   await feed.ended
 
+  // An operator reads the stored state. A player's read would run `view`, which a pause of the machine can interrupt.
+  const token = await cluster.operatorToken()
   const restarted = await cluster.addServer(server.env)
-  const { body } = await callApi(restarted, `GET /game/matches/${match.id}?user_id=ann`)
+  const { body } = await callApi(restarted, `GET /game/matches/${match.id}`, undefined, token)
   expect(body.state).toEqual(['ann'])
   expect(feed.messages).toContainEqual(expect.objectContaining({ type: 'move_applied', update_id: 'one' }))
 })
