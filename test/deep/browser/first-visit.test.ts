@@ -98,7 +98,7 @@ it('[GAME-2660, GAME-2661] the computer waits while a visitor reads the console,
   const hand = await readHand(game)
 
   await game.goto(cluster.url)
-  // The console hides "Kill region" while nobody is online, and the only player has just left the game's page.
+  // The test kills the region directly, because the console hides "Kill region" while no player is online.
   cluster.kill('eu')
   await game.getByRole('heading', { level: 1 }).getByText('eu is unavailable').waitFor()
   await game.goBack()

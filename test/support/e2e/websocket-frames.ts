@@ -35,7 +35,7 @@ export function editMessages(data: Buffer, edit: MessageEdit): Buffer {
   return Buffer.concat(frames)
 }
 
-/** Returns the length of the handshake response that the data starts with, or zero. Frames can follow in its chunk. */
+/** Returns the length of a leading handshake response, or zero. Frames can follow in the same chunk. */
 export function handshakeLength(data: Buffer): number {
   return HANDSHAKE_RESPONSE.exec(data.toString('latin1'))?.[0].length ?? 0
 }

@@ -59,7 +59,7 @@ it('[LOAD-2650] a move that is waiting on a socket at SIGTERM is confirmed, and 
   expect(await exited).toBe(0)
   await feed.ended
 
-  // An operator reads the stored state. A player's read would run `view`, which a pause of the machine can interrupt.
+  // An operator reads the stored state. A player's read would run `view`, which can time out if the machine pauses.
   const token = await cluster.operatorToken()
   const restarted = await cluster.addServer(server.env)
   const { body } = await callApi(restarted, `GET /game/matches/${match.id}`, undefined, token)
