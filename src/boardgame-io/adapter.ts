@@ -211,8 +211,15 @@ class Adapter<G> {
 
   /** Leaves the position and the timers alone. */
   #chat(state: BoardgameState<G>, sender: string, payload: unknown): Outcome<G> {
-    if (!this.#options.chat)
-      return { error: 'Chat is off. To allow it, set the "chat" option of fromBoardgameIO.' }
+    const { chat } = this.#options
+    if (!chat) return { error: 'Chat is off. To allow it, set the "chat" option of fromBoardgameIO.' }
+    // A payload that makes the opponent's board throw would make them lose on time.
+    const isAllowed = typeof chat === 'function' ? chat(payload) : typeof payload === 'string'
+    if (!isAllowed)
+      return {
+        error:
+          'You cannot send that message. The "chat" option of fromBoardgameIO decides which are allowed.',
+      }
 
     const chatBytes = seatOf(state, sender).chatBytes + byteLength(payload) + CHAT_OVERHEAD_BYTES
     if (chatBytes > MAX_CHAT_BYTES / state.seats.length)
@@ -312,10 +319,11 @@ class Adapter<G> {
   }
 
   #findOverflow({ state, result }: Accepted<G>, { maxStateBytes }: RulesContext): string | undefined {
+    // A missing view can cost a turn only once the game waits for its player.
     const computeViews = () =>
-      state.seats.flatMap(({ holder }, seat) => {
+      this.#awaited(state, 'player').flatMap((playerID) => {
         try {
-          return holder === 'player' ? this.view(copy(state), String(seat)) : []
+          return this.view(copy(state), playerID)
         } catch {
           // The server reports this error when it computes the view. It must not fail another player's move.
           return []

@@ -6,6 +6,8 @@
 import type { Ctx } from '../client/boardgame-io/messages.ts'
 
 const MAX_RESTARTS = 5
+/** `ActivePlayers.ALL_ONCE` puts the players in a stage without a name. Leaving that stage begins a new decision. */
+const UNNAMED_STAGE = '(unnamed)'
 
 export interface Clock {
   readonly playerID: string
@@ -28,7 +30,10 @@ export function updateClocks(
   deadlineMs: number,
 ): Clock[] {
   const clocks = new Map(previous.filter((one) => one.turn === turn).map((one) => [one.playerID, one]))
-  const stageOf = (id: string) => (awaitedIDs.includes(id) ? (activePlayers?.[id] ?? '') : null)
+  const stageOf = (id: string) => {
+    if (!awaitedIDs.includes(id)) return null
+    return activePlayers ? activePlayers[id] || UNNAMED_STAGE : ''
+  }
   const renewed = awaitedIDs.filter((id) => clocks.get(id)?.stage !== stageOf(id))
   const actorClock = actor && clocks.get(actor.playerID)
 

@@ -23,8 +23,11 @@ export interface BoardgameOptions<G = unknown> {
     | undefined
   /** Fills the `log` prop. Every player then sees the arguments of each move, unless the move has `redact`. */
   readonly log?: boolean | undefined
-  /** Turns on `sendChatMessage` and `chatMessages`. */
-  readonly chat?: boolean | undefined
+  /**
+   * Turns on `sendChatMessage` and `chatMessages`. With `true`, a message must be a string. To allow other payloads,
+   * pass a function that checks every field that your board reads, because a player can send anything.
+   */
+  readonly chat?: boolean | ((payload: unknown) => boolean) | undefined
   /**
    * How many moves a player can undo. Each one stores another copy of the state. A move that uses `random` is final.
    * Give any other move that reveals something `undoable: false`.

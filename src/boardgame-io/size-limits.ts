@@ -36,15 +36,31 @@ export function findOverflow({ state, result, computeViews }: Output, maxStateBy
  * `cells[move] = 1` can create an array of any length.
  */
 function fits(root: unknown, maxBytes: number): boolean {
+  const ancestors: object[] = []
   let valueCount = 0
   let characterCount = 0
-  const isOver = () => Math.max(valueCount, characterCount) > maxBytes
-  const json = JSON.stringify(root, (_key, value: unknown) => {
-    valueCount += Array.isArray(value) && value.length > maxBytes ? value.length : 1
+
+  // A replacer could count these, but it would disable V8's fast serializer.
+  function mayFit(original: unknown): boolean {
+    const value = hasToJson(original) ? original.toJSON('') : original
     if (typeof value === 'string') characterCount += value.length
-    return isOver() ? undefined : value
-  })
-  return !isOver() && utf8Length(json) <= maxBytes
+    if (++valueCount > maxBytes || characterCount > maxBytes) return false
+    if (typeof value !== 'object' || value === null) return true
+    if (ancestors.includes(value))
+      throw new TypeError("The game's data has a circular reference, which JSON cannot store.")
+
+    ancestors.push(value)
+    const items = Array.isArray(value) ? value : Object.values(value)
+    for (const item of items) if (!mayFit(item)) return false
+    ancestors.pop()
+    return true
+  }
+
+  return mayFit(root) && byteLength(root) <= maxBytes
+}
+
+function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
+  return typeof value === 'object' && value !== null && typeof Object(value).toJSON === 'function'
 }
 
 export function byteLength(value: unknown): number {

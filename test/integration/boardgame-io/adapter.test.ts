@@ -445,13 +445,28 @@ describe.each(VERSIONS)('boardgame.io $name', (version) => {
       expect([match.view('ann'), match.turn]).toEqual([before, ['ann']])
     })
 
+    it.each([[{}], [['Hi']], [1], [null]])('[BGIO-2700] rejects %j, which is not a string', (chat) => {
+      const match = start(workshop, { chat: true })
+      expect(() => match.move('bob', { chat })).toThrow('The "chat" option')
+      expect(match.log('ann')).toEqual([])
+    })
+
+    it('[BGIO-2700] accepts only the payloads that a function allows', () => {
+      const match = start(workshop, { chat: (payload) => typeof Object(payload).text === 'string' })
+      for (const chat of ['Hi', { text: {} }])
+        expect(() => match.move('bob', { chat })).toThrow('The "chat" option')
+      match.move('bob', { chat: { text: 'Hi' } })
+
+      expect(match.log('ann')).toMatchObject([{ data: { payload: { text: 'Hi' } } }])
+    })
+
     it('[BGIO-2512] gives each player an equal share of 256 KiB', () => {
       const match = start(workshop, { chat: true }, { players: ['ann', 'bob', 'cy', 'di'] })
       // With its quotes and the log's overhead, it counts as 2 KiB.
       const message = { chat: 'é'.repeat(973) }
       for (let count = 0; count < 32; count++) match.move('bob', message)
 
-      expect(() => match.move('bob', { chat: 1 })).toThrow('too many messages')
+      expect(() => match.move('bob', { chat: '' })).toThrow('too many messages')
       match.move('ann', message)
     })
   })

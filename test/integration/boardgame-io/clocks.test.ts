@@ -132,6 +132,19 @@ describe.each(VERSIONS)('the turn timer on boardgame.io $name', (version) => {
     expect(msLeft(match)).toEqual([10_000, 10_000, 10_000])
   })
 
+  it('[BGIO-2701] gives the full time to a current player who bids last in a stage without a name', () => {
+    // This is `ActivePlayers.ALL_ONCE`.
+    const activePlayers = { all: null, minMoves: 1, maxMoves: 1 }
+    const match = start({ moves: { bid() {} }, turn: { activePlayers } }, TIMED)
+    match.advance(4_000)
+    match.move('bob', move('bid'))
+    expect(msLeft(match)[0]).toBe(6_000)
+
+    match.advance(5_000)
+    match.move('ann', move('bid'))
+    expect([match.turn, msLeft(match)[0]]).toEqual([['ann'], 10_000])
+  })
+
   it('[BGIO-2506] gives the full time for each round of picks, also to a player who always picks after a bot', () => {
     const match = start(draft, { ...TIMED, bots: { seats: 2 }, enumerate: () => [move('pick')] }, ALONE)
     for (let round = 0; round < 20; round++) {

@@ -1,5 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
-import { type BoardgameOptions, type BoardgameRules, fromBoardgameIO } from '#src/boardgame-io/index.ts'
+import {
+  type BoardgameOptions,
+  type BoardgameRules,
+  type BoardgameState,
+  fromBoardgameIO,
+} from '#src/boardgame-io/index.ts'
 import type { Context } from '#support/boardgame-io/games.ts'
 import { move, startRules } from '#support/boardgame-io/matches.ts'
 import { silenceConsole, VERSIONS } from '#support/boardgame-io/versions.ts'
@@ -117,6 +122,47 @@ describe.each(VERSIONS)('the size limits on boardgame.io $name', ({ engine, adap
       expect([getResult(), match.view('bob').ctx.gameover]).toEqual([ABORTED, ABORTED.gameover])
     },
   )
+
+  it("[BGIO-2601] a player's view counts only once the game waits for them", () => {
+    const playerView = ({ G, playerID }: Context<Notebook>) => (playerID === '1' ? Array(9).fill(G) : {})
+    const rules = rulesOf({ playerView, turn: { maxMoves: 2 } })
+    const reduce = (state: BoardgameState<Notebook> | null, event: object) => {
+      const players = [{ userId: 'ann' }, { userId: 'bob' }]
+      const context = { players, nowMs: 0, random: () => 0, maxStateBytes: 16 * 1_024 }
+      return Object(rules.reduce(state, event as never, context as never))
+    }
+    const write = { type: 'move', userId: 'ann', move: move('write', PADDING) }
+
+    const first = reduce(reduce(null, { type: 'start' }).state, write)
+    expect([first.result, reduce(first.state, write).result]).toEqual([undefined, ABORTED])
+  })
+
+  it('[BGIO-2601] a value with toJSON is measured by what it returns', () => {
+    const small = { cache: 'x'.repeat(20_000), toJSON: () => 'small' }
+    const huge = { toJSON: () => Object.assign([], { 4e9: 1 }) }
+    const plugins = Object.entries({ small, huge }).map(([name, data]) => ({
+      name,
+      setup: () => ({}),
+      action: () => data,
+    }))
+    const { match, getResult } = startAsServer({ plugins })
+    match.move('ann', { plugin: 'small' })
+    expect(match.state.position.plugins['small']).toEqual({ data: 'small' })
+
+    match.move('ann', { plugin: 'huge' })
+    expect(getResult()).toEqual(ABORTED)
+  })
+
+  it('[BGIO-2601] a circular reference fails the move, and does not end the match', () => {
+    const action = () => {
+      const data = { note: PADDING, self: {} }
+      return Object.assign(data, { self: data })
+    }
+    const { match } = startAsServer({ plugins: [{ name: 'loop', setup: () => ({}), action }] })
+
+    expect(() => match.move('ann', { plugin: 'loop' })).toThrow('circular')
+    expect(match.result).toBeUndefined()
+  })
 
   it("[BGIO-2601] a bot's view has no limit", () => {
     const playerView = ({ playerID }: Context<Notebook>) => (playerID === '2' ? 'x'.repeat(20_000) : '')

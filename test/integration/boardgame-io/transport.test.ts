@@ -27,7 +27,7 @@ interface Seat {
   readonly session?: GameSession<Rules>
 }
 
-const OPTIONS = { events: ['endTurn'], log: true, chat: true, undo: 2 }
+const OPTIONS = { events: ['endTurn'], log: true, chat: () => true, undo: 2 }
 const PROFILES = [{ name: 'Ann' }, { name: 'Bob', color: 'red' }] as const
 const ILLEGAL = 'That is not allowed now.'
 const STALE = 'The game has changed since you saw it.'
@@ -47,7 +47,8 @@ silenceConsole()
 
 beforeAll(async () => {
   const queues = VERSIONS.map((version) => {
-    const rules = writeRules(version, 'workshop', JSON.stringify(OPTIONS))
+    // JSON omits the function.
+    const rules = writeRules(version, 'workshop', `{ ...${JSON.stringify(OPTIONS)}, chat: () => true }`)
     return [queueOf(version), { teams: 2, team_size: 1, rules }]
   })
   url = (await cluster.addServer({ MATCH_QUEUES: Object.fromEntries(queues) })).url
