@@ -252,6 +252,13 @@ it('[BGIO-2622] the offline page plays a large game against a bot, and starts ag
   await takeScreenshots([page], 'guide-offline')
 })
 
+it('[BGIO-2623] a link to a match that cannot be watched says so', async () => {
+  const page = await openPage(`${await serve(rulesWith(''))}/?watch=${randomUUID()}`)
+  await sees(page, 'You cannot watch this match.')
+  await takeScreenshots([page], 'guide-bad-link')
+  expect(pageErrors.splice(0)).toEqual([expect.stringContaining('404')])
+})
+
 it('[BGIO-2623] a spectator follows the link of a board, and watches until a forfeit', async () => {
   const server = await serve(rulesWith(''))
   const [ann, bob] = await startMatch(server)
