@@ -119,14 +119,15 @@ export async function createServer<Game = unknown>(
         shouldUpgrade: ({ method, url = '' }) =>
           method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
       })
+      let httpClosing: Promise<void> | undefined
       // The wait for moves uses the same time limit, so requests get what is left of it.
-      lifecycle.opened('HTTP server', () =>
-        server.close(Math.max(MIN_REQUEST_GRACE_MS, closeByMs - performance.now())),
-      )
+      const closeHttp = () =>
+        (httpClosing ??= server.close(Math.max(MIN_REQUEST_GRACE_MS, closeByMs - performance.now())))
+      lifecycle.opened('HTTP server', closeHttp)
       if (closing) throw new Error('the server was closed before it started listening')
       http = server
       composedServer.start()
-      lifecycle.opened('background work', () => composedServer.stop())
+      lifecycle.opened('background work', () => composedServer.stop(() => void closeHttp()))
       log.info('serving', { version: version(), host, port: server.port, storage: config.storage.kind })
       devHooks.onListening?.(server.port, close)
       return { port: server.port }

@@ -23,9 +23,9 @@ export interface ComposedServer {
   start(): void
   /**
    * Finishes the waiting moves, for up to SHUTDOWN_TIMEOUT_SECONDS, and stops the background work. A regional server
-   * also notifies the main server that it is shutting down.
+   * also notifies the main server that it is shutting down. Calls `stopListening` once the WebSockets are closed.
    */
-  stop(): Promise<void>
+  stop(stopListening?: () => void): Promise<void>
 }
 
 /** Builds a main or regional server. Production and the simulation both call this function. */
@@ -85,7 +85,7 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       cluster.scoreRouter.start(feeds.players)
       for (const service of [...jobs, ...sockets]) service.start()
     },
-    async stop() {
+    async stop(stopListening) {
       // Ann's move arrived in time, and is still waiting when her turn ends. If it were dropped, her client would send
       // it again, but too late. The server finishes it while it still has her socket and the mesh.
       const deadline = runtime.deadline(config.shutdownTimeoutMs)
@@ -95,6 +95,8 @@ export function composeServer(unlimitedDeps: ComposeDeps): ComposedServer {
       // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back here.
       await Promise.all([cluster, ...jobs].map((service) => service.stop()))
       await Promise.all(sockets.map((service) => service.stop()))
+      // Ann can no longer see her match. Over HTTP, Bob could still move, and later fire her timer with any request.
+      stopListening?.()
       // More moves may have arrived until the sockets closed.
       await requests.movesInFlight.waitForPending(deadline)
       deadline.dispose()
