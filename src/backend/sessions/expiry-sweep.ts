@@ -102,6 +102,8 @@ export class ExpirySweep {
       after = next
       if (next) this.#resumeAfter.set(region, next)
       else this.#resumeAfter.delete(region)
+      // The embedded store reads synchronously, so batches that expire nothing would otherwise block every request.
+      if (next) await runtime.sleep(0, this.#stop.signal)
     } while (after && isAssigned(region) && !this.#stop.signal.aborted)
     if (expiredCount > 0) log.info('sessions expired', { of_region: region, sessions: expiredCount })
   }

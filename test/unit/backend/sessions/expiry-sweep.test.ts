@@ -81,6 +81,22 @@ describe('the expiry sweep', () => {
     await sweep.stop()
   })
 
+  it('[SES-2700] lets a request run between two batches that expire nothing', async () => {
+    const { sweep, start, store, advance, runtime } = createSweep()
+    const events: string[] = []
+    store.expireDue = async () => {
+      events.push('batch')
+      void runtime.sleep(0).then(() => events.push('request'))
+      return { expired: 0, ...(events.length < 4 && { next: { startedAtMs: 0, sessionId: '' } }) }
+    }
+    await start('eu')
+    sweep.start()
+    await advance(TTL_MS)
+
+    expect(events.slice(0, 4)).toEqual(['batch', 'request', 'batch', 'request'])
+    await sweep.stop()
+  })
+
   it('[SES-28] does not end sessions that receive keep-alives', async () => {
     const { sweep, start, store, stored, advance, runtime } = createSweep()
     sweep.start()
