@@ -1,7 +1,8 @@
 // The baseline: an Express handler that parses JSON and returns a body of the same size as a start's.
 import express from 'express'
 
-const app = express()
+// Gamemesh sends no ETags either.
+const app = express().disable('etag')
 
 app.post('/game/start', express.json(), (req, res) => {
   res.status(201).json({

@@ -3,7 +3,8 @@ import express from 'express'
 import { Pool } from 'undici'
 
 const upstream = new Pool(String(process.env['UPSTREAM_URL']))
-const app = express()
+// Gamemesh sends no ETags either.
+const app = express().disable('etag')
 
 app.post('/game/start', express.json(), (req, res, next) => {
   forward(req.body).then(({ status, body }) => res.status(status).json(body), next)

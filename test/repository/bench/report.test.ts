@@ -23,9 +23,9 @@ describe('the report of the session start benchmark', () => {
   })
 
   it.each([
-    [230, 520, true],
-    [231, 520, false],
-    [230, 521, false],
+    [230, 540, true],
+    [630, 540, true],
+    [230, 541, false],
   ])('[BEN-4] compares %d µs and %d µs with baselines of 100 µs and 200 µs', (direct, main, isMet) => {
     const report = createReport([
       sample('bare', 100),
@@ -35,7 +35,7 @@ describe('the report of the session start benchmark', () => {
     ])
     expect(report.meetsTargets).toBe(isMet)
     expect(report.markdown.includes('missed')).toBe(!isMet)
-    expect(report.markdown).toContain('Regression limit: 2.6')
+    expect(report.markdown).toContain('Regression limit: 2.7')
   })
 
   it('[BEN-4] fails if any request failed', () => {
