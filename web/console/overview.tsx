@@ -137,7 +137,6 @@ function Welcome() {
 function DemoButtons({ demo: demoState }: { readonly demo: DemoState }) {
   const regions = cluster.value?.regions ?? []
   const isPlaying = demoState.players.length > 0
-  const hasPlayers = isPlaying || (cluster.value?.connectedPlayers ?? 0) > 0
   return (
     <>
       {demoState.down.map((region) => (
@@ -150,17 +149,16 @@ function DemoButtons({ demo: demoState }: { readonly demo: DemoState }) {
           {labels.addPlayers(PLAYERS)}
         </Action>
       )}
-      {hasPlayers &&
-        regions
-          .filter(
-            ({ region, status, isMain }) =>
-              !isMain && status !== 'unavailable' && !demoState.down.includes(region),
-          )
-          .map(({ region, players = 0 }) => (
-            <Action key={region} kind="danger" act={() => command({ do: 'kill', region })}>
-              {labels.killRegion(region)} ({labels.playersInRegion(players)})
-            </Action>
-          ))}
+      {regions
+        .filter(
+          ({ region, status, isMain }) =>
+            !isMain && status !== 'unavailable' && !demoState.down.includes(region),
+        )
+        .map(({ region, players = 0 }) => (
+          <Action key={region} kind="danger" act={() => command({ do: 'kill', region })}>
+            {labels.killRegion(region)} ({labels.playersInRegion(players)})
+          </Action>
+        ))}
       {isPlaying && <Action act={() => command({ do: 'play', players: 0 })}>{labels.removePlayers}</Action>}
     </>
   )

@@ -98,8 +98,7 @@ it('[GAME-2660, GAME-2661] the computer waits while a visitor reads the console,
   const hand = await readHand(game)
 
   await game.goto(cluster.url)
-  // The test kills the region directly, because the console hides "Kill region" while no player is online.
-  cluster.kill('eu')
+  await click(game, 'Kill region eu (0 players)')
   await game.getByRole('heading', { level: 1 }).getByText('eu is unavailable').waitFor()
   await game.goBack()
 
