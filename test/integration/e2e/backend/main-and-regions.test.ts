@@ -15,7 +15,8 @@ interface Session {
   readonly status: string
 }
 
-const cluster = new ProcessCluster({ REGISTER_INTERVAL_SECONDS: '0.5' })
+// A forwarded start gets half of the timeout. By default, a pause of 2.5 s would thus send it to another region.
+const cluster = new ProcessCluster({ REQUEST_TIMEOUT_SECONDS: '60' })
 let mainPort: number
 let users = 0
 const servers = new Map<string, ServerProcess>()

@@ -35,3 +35,16 @@ it('[LOAD-2391, ACC-666] warns about the limits that players share, and mentions
     { level: 'warn', remedy: expect.stringContaining('limits.md#limit-names') },
   ])
 })
+
+it.each([
+  ['transfer_window', true, 'warn', 'TRUST_PROXY'],
+  ['transfer_window', false, 'info', 'limits.md'],
+  ['player_moves', true, 'info', 'limits.md'],
+])(
+  '[LOAD-2391] blames the address only for the window that guests share (%s, guest: %s)',
+  (limit, isGuest, level, remedy) => {
+    const { report, logged } = createReporter()
+    report(limit, { is_guest: isGuest })
+    expect(logged()).toMatchObject([{ level, remedy: expect.stringContaining(remedy) }])
+  },
+)

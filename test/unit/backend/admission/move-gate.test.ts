@@ -70,6 +70,18 @@ it("a player's further moves and rejections wait for the backlog before their ti
   ])
 })
 
+it('a player has only one patient move, even after a later move has finished first', async () => {
+  const gate = createGate(manualRuntime().runtime)
+  const first = Promise.withResolvers<void>()
+  const waiting = gate.run(moveOf('mallory'), () => first.promise)
+  const isNextPatient = () => gate.run(moveOf('mallory'), async (_body, { isPatient }) => isPatient)
+  expect([await isNextPatient(), await isNextPatient()]).toEqual([false, false])
+
+  first.resolve()
+  await waiting
+  expect(await isNextPatient()).toBe(true)
+})
+
 it('a move beyond the rate is reported as such even if its rejection is shed', async () => {
   const gate = createGate(manualRuntime().runtime)
   const waitUntilIdle = () => Promise.reject(new Error('overloaded'))
