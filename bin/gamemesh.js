@@ -21,6 +21,10 @@ if (status !== 0) {
   // The project downloads its own.
   await import(pathToFileURL(entryPoint).href)
 } else {
-  process.stderr.write(`gamemesh: Node ${SUPPORTED_VERSIONS} is required, but this is ${process.version}\n`)
+  // npm has skipped the native packages that do not support this Node, and npx would reuse that incomplete copy.
+  process.stderr.write(
+    `gamemesh: Node ${SUPPORTED_VERSIONS} is required, but this is ${process.version}; ` +
+      'upgrade Node, and then run "npx gamemesh@latest" instead of "npx gamemesh"\n',
+  )
   process.exitCode = 1
 }

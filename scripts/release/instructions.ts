@@ -10,6 +10,7 @@ const NEW_GAME: Edit = [
 ]
 /** The README's reader is in the clone by then, so the game still belongs beside it. */
 const NEW_GAME_BESIDE_CLONE: Edit = ['./bin/gamemesh.js new ../my-game', 'npx gamemesh new ../my-game']
+const NPX_COMMANDS: Edit = [/\.\/bin\/gamemesh\.js/g, 'npx gamemesh']
 const ROADMAP: Edit = [/^- \[ \](?=.* npm$)/m, '- [x]']
 const installPackage = (name: string): Edit => [
   /^The package is not on npm\..*?\.tgz$/ms,
@@ -30,10 +31,14 @@ export const EDITS: Readonly<Record<string, readonly Edit[]>> = {
     ['You need Git, and Node 20 or later.', 'You need Node 22.23+, 24.14+ or 26+.'],
     [/^Copy the repository's URL.*/m, 'In an empty folder, run:'],
     [/^git clone .*\ncd gamemesh\nnpm start$/m, 'npx gamemesh start'],
-    [/^The first run installs the dependencies\..* It then starts/m, 'It starts'],
+    [/^The first run installs the dependencies\..* The command then starts/m, 'It starts'],
     ['`npm start -- --port', '`npx gamemesh start --port'],
-    [/\.\/bin\/gamemesh\.js/g, 'npx gamemesh'],
+    NPX_COMMANDS,
   ],
+  'docs/build/sessions.md': [NPX_COMMANDS],
+  'docs/operate/backups.md': [NPX_COMMANDS],
+  'docs/operate/console.md': [NPX_COMMANDS],
+  'docs/operate/placement.md': [NPX_COMMANDS],
   'docs/build/hooks.md': [
     [/The package is not on npm, .*?\.tgz`/, 'In another project, run `npm install gamemesh`'],
   ],

@@ -2,7 +2,7 @@ import { readEnvironment } from '../platform/config/env.ts'
 import { printBannerWhenReady } from './banner.ts'
 import { type Command, runCommand } from './flags.ts'
 import { runOneServer } from './serve.ts'
-import { EXIT_USAGE, SHELL_COMMAND, printNotice } from './terminal.ts'
+import { EXIT_USAGE, IS_IN_NPX_CACHE, SHELL_COMMAND, printNotice } from './terminal.ts'
 import { oneServerVariables } from './up/local-servers.ts'
 import { UP, runLocalServers } from './up/up.ts'
 
@@ -14,8 +14,9 @@ const START = {
   flags: UP.flags,
 } satisfies Command
 
-/** PowerShell can drop the `--` that makes npm pass flags on to a script. */
-const START_COMMAND = process.platform === 'win32' ? `${SHELL_COMMAND} start` : 'npm start --'
+/** A user of npx has no `npm start`, and PowerShell can drop the `--` that makes npm pass flags on to a script. */
+const START_COMMAND =
+  IS_IN_NPX_CACHE || process.platform === 'win32' ? `${SHELL_COMMAND} start` : 'npm start --'
 
 /** `npm start` runs this command. */
 export function start(argv: readonly string[]): Promise<number> {

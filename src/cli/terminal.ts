@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { join, resolve, win32 } from 'node:path'
+import { join, resolve, sep, win32 } from 'node:path'
 import { styleText } from 'node:util'
 import { ENV_FILE } from '../platform/config/env.ts'
 import type { SettingProblem } from '../platform/config/settings.ts'
@@ -30,6 +30,8 @@ export class CommandError extends Error {
 export const ENTRY = join(import.meta.dirname, `main${import.meta.url.slice(-3)}`)
 const LAUNCHER = join(import.meta.dirname, '../../bin/gamemesh.js')
 const IN_PROJECT = './bin/gamemesh.js'
+/** True if npx has downloaded this copy into npm's cache. */
+export const IS_IN_NPX_CACHE = LAUNCHER.split(sep).includes('_npx')
 
 /** The shell command that runs this program. Messages use it to suggest commands. */
 export const SHELL_COMMAND = process.platform === 'win32' ? shellLine(programArgs()) : programArgs().join(' ')
@@ -38,6 +40,7 @@ export const SHELL_COMMAND = process.platform === 'win32' ? shellLine(programArg
 export function programArgs(platform = process.platform): string[] {
   // The launcher script is missing only in the Docker image, where `gamemesh` is on the PATH.
   if (!existsSync(LAUNCHER)) return ['gamemesh']
+  if (IS_IN_NPX_CACHE) return ['npx', 'gamemesh']
   const isInProject = resolve(IN_PROJECT) === LAUNCHER
   if (platform === 'win32') return ['node', isInProject ? win32.normalize(IN_PROJECT) : LAUNCHER]
   return [isInProject ? IN_PROJECT : LAUNCHER]

@@ -67,7 +67,7 @@ describe('gamemesh backup', () => {
       await before.stop()
 
       execFileSync('sh', ['-ec', RESTORE], { cwd: folder })
-      expect(FINISH).toBe('STORAGE=embedded ./bin/gamemesh.js finish-restore')
+      expect(FINISH).toMatch(/^STORAGE=embedded (\.\/bin\/gamemesh\.js|npx gamemesh) finish-restore$/)
       const finished = await callCli(['finish-restore'], {
         folder,
         environment: { STORAGE: 'embedded' },

@@ -14,10 +14,10 @@ function fileWith(change: object): string {
 
 describe('gamemesh sim placement', () => {
   it('[SIM-20, PLC-11] prints the table in docs/operate/placement.md, in which balanced has low latency and no overflow', async () => {
-    const { stdout, status } = await gamemeshSim('placement', EXAMPLE)
+    const { stdout, status } = await gamemeshSim('placement')
     expect(status).toBe(0)
     const documented = readFileSync('docs/operate/placement.md', 'utf8')
-    expect(documented).toContain(`$ ./bin/gamemesh.js sim placement ${EXAMPLE}\n${stdout}\`\`\`\n`)
+    expect(documented).toContain(` sim placement\n${stdout}\`\`\`\n`)
     const [, meanMs, , beyondCapacity] = /^balanced .*/m.exec(stdout)?.[0].split(/ +/) ?? []
     expect(Number(meanMs)).toBeLessThanOrEqual(45)
     expect(beyondCapacity).toBe('0')

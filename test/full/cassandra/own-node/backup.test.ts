@@ -18,6 +18,7 @@ import { InProcessCluster } from '#support/cluster.ts'
 import { rehearseRestore } from '#support/restore-drill.ts'
 import { noStoreEvents } from '#support/no-events.ts'
 import { inTime, runtime } from '#support/cassandra/keyspaces.ts'
+import { withNpxCommands } from '../../../../scripts/release/instructions.ts'
 import { operator } from '#support/cassandra/operator.ts'
 
 const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operate/backups.md'), 'utf8')
@@ -101,7 +102,9 @@ function fillAndBackUp() {
 async function restore(servers: InProcessCluster) {
   const restored = { CASSANDRA_KEYSPACE: 'game_restored' }
   const runCommand = async (...args: string[]) => {
-    expect(OPERATIONS).toContain(`\nCASSANDRA_KEYSPACE=game_restored ./bin/gamemesh.js ${args.join(' ')}\n`)
+    expect(withNpxCommands(OPERATIONS)).toContain(
+      `\nCASSANDRA_KEYSPACE=game_restored npx gamemesh ${args.join(' ')}\n`,
+    )
     expect(await servers.run(args, restored)).toMatchObject({ status: 0 })
   }
 

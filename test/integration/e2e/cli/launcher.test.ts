@@ -156,8 +156,11 @@ describe('bin/gamemesh.js', () => {
   it('[CLI-1020] names the supported versions if an installed package runs on another one', async () => {
     rmSync(join(root, 'package-lock.json'))
     const { engines } = JSON.parse(readProjectFile('package.json'))
-    const output = expect.stringContaining(`Node ${engines.node} is required`)
-    expect(await launch({ node: '24.8.0' })).toEqual({ status: 1, output })
+    const { status, output } = await launch({ node: '24.8.0' })
+
+    expect(status).toBe(1)
+    expect(output).toContain(`Node ${engines.node} is required`)
+    expect(output).toContain('run "npx gamemesh@latest"')
   })
 
   it('[PACK-841] an installed package runs "new" on Node 20', async () => {
