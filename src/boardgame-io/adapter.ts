@@ -319,11 +319,11 @@ class Adapter<G> {
   }
 
   #findOverflow({ state, result }: Accepted<G>, { maxStateBytes }: RulesContext): string | undefined {
-    // A missing view can cost a turn only once the game waits for its player.
+    // A missing view can cost a move only while its player is active.
     const computeViews = () =>
-      this.#awaited(state, 'player').flatMap((playerID) => {
+      this.#engine.activePlayers(state.position).flatMap((playerID) => {
         try {
-          return this.view(copy(state), playerID)
+          return seatOf(state, playerID).holder === 'player' ? this.view(copy(state), playerID) : []
         } catch {
           // The server reports this error when it computes the view. It must not fail another player's move.
           return []

@@ -123,7 +123,7 @@ describe.each(VERSIONS)('the size limits on boardgame.io $name', ({ engine, adap
     },
   )
 
-  it("[BGIO-2601] a player's view counts only once the game waits for them", () => {
+  it("[BGIO-2601] a player's view counts only while they are active", () => {
     const playerView = ({ G, playerID }: Context<Notebook>) => (playerID === '1' ? Array(9).fill(G) : {})
     const rules = rulesOf({ playerView, turn: { maxMoves: 2 } })
     const reduce = (state: BoardgameState<Notebook> | null, event: object) => {
@@ -135,6 +135,17 @@ describe.each(VERSIONS)('the size limits on boardgame.io $name', ({ engine, adap
 
     const first = reduce(reduce(null, { type: 'start' }).state, write)
     expect([first.result, reduce(first.state, write).result]).toEqual([undefined, ABORTED])
+  })
+
+  it('[BGIO-2601] the view of a player who may act out of turn counts', () => {
+    const playerView = ({ G, playerID }: Context<Notebook>) => (playerID === '1' ? Array(9).fill(G) : {})
+    const { match, getResult } = startAsServer(
+      { playerView, turn: { activePlayers: { all: 'play' } } },
+      { mustAct: ({ ctx, playerID }) => playerID === ctx.currentPlayer },
+    )
+    match.move('ann', move('write', PADDING))
+
+    expect(getResult()).toEqual(ABORTED)
   })
 
   it('[BGIO-2601] a value with toJSON is measured by what it returns', () => {
