@@ -88,7 +88,7 @@ const PLACEMENT = {
 the default, examples/placement-day.json. See docs/operate/placement.md for the file format and the report.
 
 Examples:
-  ${SHELL_COMMAND} sim placement examples/placement-day.json
+  ${SHELL_COMMAND} sim placement
   ${SHELL_COMMAND} sim placement my-day.json --policies ${shellQuote('latency,balanced')}`,
 } satisfies Command
 
