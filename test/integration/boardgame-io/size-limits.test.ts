@@ -177,7 +177,8 @@ describe.each(VERSIONS)('the size limits on boardgame.io $name', ({ engine, adap
 
   it("[BGIO-2601] a bot's view has no limit", () => {
     const playerView = ({ playerID }: Context<Notebook>) => (playerID === '2' ? 'x'.repeat(20_000) : '')
-    const { match } = startAsServer({ playerView }, { bots: { seats: 3 }, enumerate: () => [] })
+    const turn = { activePlayers: { all: 'play' } }
+    const { match } = startAsServer({ playerView, turn }, { bots: { seats: 3 }, enumerate: () => [] })
     match.move('ann', move('write', 1))
     expect(match.result).toBeUndefined()
   })
