@@ -27,6 +27,8 @@ import { readProjectFile } from '#support/project-files.ts'
 
 const STILL = { reducedMotion: 'reduce' } as const
 const RESULT = /You win!|Computer wins\./
+/** The playtest keeps a core busy for over four minutes, and takes several times as long beside other tests. */
+const PLAYTEST_TIMEOUT_MS = 30 * 60_000
 
 const cleanup = new AsyncDisposableStack()
 const problems: string[] = []
@@ -193,8 +195,12 @@ it('[BGIO-2535] the same game and board run on the server of boardgame.io', asyn
   for (const page of pages) await page.close()
 })
 
-it('[BGIO-2536] the rules pass their tests, and a playtest finds no leak', async () => {
-  const output = await shell('npm test && npx gamemesh playtest rules.ts --games 100 2>&1', folder)
-  expect(output).toContain('Found 0 bugs in 100 games')
-  expect(output).not.toMatch(/export "secrets"|never named/)
-})
+it(
+  '[BGIO-2536] the rules pass their tests, and a playtest finds no leak',
+  async () => {
+    const output = await shell('npm test && npx gamemesh playtest rules.ts --games 100 2>&1', folder)
+    expect(output).toContain('Found 0 bugs in 100 games')
+    expect(output).not.toMatch(/export "secrets"|never named/)
+  },
+  PLAYTEST_TIMEOUT_MS,
+)
