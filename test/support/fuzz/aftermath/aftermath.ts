@@ -5,7 +5,7 @@ import { RECORD_KINDS, type StoreRecord } from '#src/backend/storage/transfer.ts
 import { SeededRandom } from '#src/base/rng.ts'
 import { parseExactly } from '../properties.ts'
 import { Client, History } from './client.ts'
-import { playOrdinaryMatch, revisit, SCENARIOS } from './scenarios.ts'
+import { playOrdinaryMatch, playWithNamesOfKind, revisit, SCENARIOS } from './scenarios.ts'
 import { rowName, startStoredServer } from './stored-server.ts'
 import {
   createEmbedded,
@@ -110,6 +110,10 @@ async function fill({ env }: Store, seed: number, rounds: number) {
       scenario(new Client(server, history, new SeededRandom(seed, `${name} ${round}`))),
     ),
   )
+  // A short campaign could miss a kind by chance.
+  for (const [name, kind] of Object.entries(STRING_KINDS))
+    runs.push(playWithNamesOfKind(new Client(server, history, new SeededRandom(seed, name)), kind))
+
   await server.run(Promise.all(runs)).finally(() => server.check())
   return { history, rows: server.rows, endedAtMs: server.runtime.wallNowMs() }
 }

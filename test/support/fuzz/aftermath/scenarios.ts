@@ -34,12 +34,18 @@ function findStartedMatch(client: Client, userId: string): Promise<Exact> {
 }
 
 /** The rules return the `outcome` of a move. Resolves with the outcome that was accepted. */
-async function move(client: Client, match: Exact, userId: string, outcome: () => object): Promise<Exact> {
+async function move(
+  client: Client,
+  match: Exact,
+  userId: string,
+  outcome: () => object,
+  updateId = client.name,
+): Promise<Exact> {
   const { state_version } = await client.send(`GET ${matchPath(match)}?user_id=${toParameter(userId)}`)
   const { sent } = await client.send(`POST ${matchPath(match)}/moves`, {
     user_id: userId,
     state_version,
-    update_id: client.name,
+    update_id: updateId,
     move: () => ({ outcome: outcome() }),
   })
   return sent.move.outcome
@@ -209,6 +215,18 @@ export const SCENARIOS: Readonly<Record<string, (client: Client) => Promise<void
       assert.equal((await client.findMatch(userId)).status, 'lobby')
     }
   },
+}
+
+/** Makes one move in a match whose pool, ticket data, profile, update ID and move each have a string of this kind. */
+export async function playWithNamesOfKind(client: Client, kind: RegExp): Promise<void> {
+  const name = () => client.nameOfKind(kind)
+  const json = () => ({ name: name() })
+  const users = [await client.newUser(), await client.newUser()] as const
+  const { sent } = await client.enter(users[0], { queue: 'live', pool: name, data: json, profile: json })
+  await client.enter(users[1], { queue: 'live', pool: sent.pool })
+
+  const match = await findStartedMatch(client, users[0])
+  await move(client, match, users[0], () => ({ log: [{ data: name() }] }), name)
 }
 
 /** Reads what is left of a user's data. */
