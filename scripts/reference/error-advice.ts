@@ -296,7 +296,7 @@ export const CLIENT_ADVICE: Readonly<Record<string, Advice>> = {
   ],
   unsupported_runtime: [
     'The JavaScript runtime has no global `WebSocket`.',
-    'Use Node 22 or later, or run Node 20 with `--experimental-websocket`.',
+    'Use a browser, or Node 26 or later.',
   ],
   unreachable: [
     'No server responded within 30 seconds.',

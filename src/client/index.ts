@@ -68,7 +68,7 @@ export async function connect(
   if (typeof WebSocket === 'undefined')
     throw new GamemeshError(
       'unsupported_runtime',
-      'This runtime has no global WebSocket. Use Node 22 or later, or run Node 20 with --experimental-websocket.',
+      'This runtime has no global WebSocket. Use a browser, or Node 26 or later.',
     )
   const addresses = checkUrls(urls)
   checkOptions(options)

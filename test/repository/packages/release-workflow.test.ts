@@ -8,6 +8,7 @@ interface Job {
   readonly 'continue-on-error'?: boolean | string
   readonly 'timeout-minutes'?: number
   readonly steps?: readonly {
+    readonly uses?: string
     readonly run?: string
     readonly with?: object
     readonly 'timeout-minutes'?: number
@@ -56,6 +57,16 @@ it.each(['release.yml', 'ci.yml'])('[UPG-186] %s fetches the tags for the rollin
   const job = Object.values(readJobs(workflow)).find((candidate) => runs(candidate, 'test:full'))
 
   expect(job?.steps?.[0]?.with).toMatchObject({ 'fetch-depth': 0 })
+})
+
+it.each(['ci.yml', 'release.yml', 'site.yml'])('%s runs the Node in .node-version', (workflow) => {
+  for (const [name, { steps = [] }] of Object.entries(readJobs(workflow))) {
+    const firstUse = steps.findIndex(({ run = '' }) => /\b(node|npm|npx)\b|\.ci\/run/.test(run))
+    if (firstUse === -1) continue
+
+    const setup = steps.slice(0, firstUse).find(({ uses }) => uses?.startsWith('actions/setup-node@'))
+    expect({ [name]: setup?.with }).toMatchObject({ [name]: { 'node-version-file': '.node-version' } })
+  }
 })
 
 it('only the macOS and Windows jobs can fail without blocking a release', () => {

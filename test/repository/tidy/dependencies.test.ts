@@ -30,3 +30,23 @@ describe('dependencies', () => {
     ).toEqual(['uuid'])
   })
 })
+
+describe('the required version of Node', () => {
+  const major = readProjectFile('.node-version').trim()
+  const engines = { node: `>=${major}` }
+
+  it('is the same in .node-version, package.json and the version check', () => {
+    expect(JSON.parse(readProjectFile('package.json')).engines).toEqual(engines)
+    expect(readProjectFile('scripts/check-node.js')).toContain(`REQUIRED_MAJOR = ${major}\n`)
+  })
+
+  it.each(['template', 'examples/boardgame-io', 'examples/chess', 'examples/party'])(
+    'is the same in %s',
+    (project) => {
+      expect(JSON.parse(readProjectFile(`${project}/package.json`))).toMatchObject({
+        engines,
+        devEngines: { runtime: { name: 'node', version: engines.node } },
+      })
+    },
+  )
+})

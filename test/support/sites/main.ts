@@ -1,5 +1,5 @@
 // Starts the three sites for manual testing:
-// `npm run setup && npx node test/support/sites/main.ts [VARIABLE=value ...]`.
+// `npm run setup && node test/support/sites/main.ts [VARIABLE=value ...]`.
 // The variables are passed to every server.
 import { once } from 'node:events'
 import { start } from 'node:repl'

@@ -185,7 +185,7 @@ it('[CLIENT-2] a page whose timers were suspended reads the pending pong before 
   expect(hosts()).toEqual(['us'])
 })
 
-it('[CLIENT-2] a failed socket that fires only `error`, as in Node 20, does not delay trying the next server', async () => {
+it('[CLIENT-2] a failed socket that fires only `error` does not delay trying the next server', async () => {
   await pass(6_100)
   FakeSocket.newest.dispatchEvent(new Event('error'))
   await pass(100)

@@ -30,8 +30,6 @@ it('[DOC-1] the examples in docs/reference/http.md run in order and return the d
   const script = examples().map(({ commands }) => `${commands}echo; echo ==`)
   const text = [`curl() { command curl --silent --show-error --fail-with-body "$@"; }`, 'set -e', ...script]
     .join('\n')
-    // The tests already run on a recent Node. If that is the system's own, npx would try to download another.
-    .replaceAll('npx node', 'node')
     .replaceAll(/localhost:(\d+)/g, (_, documented) => `localhost:${port + Number(documented) - FIRST_PORT}`)
   const { stdout } = await run('bash', ['-c', text])
   const outputs = stdout.split('\n==\n')

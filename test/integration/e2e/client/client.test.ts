@@ -142,9 +142,12 @@ describe('a game', () => {
     expect(events).toEqual(['live', 'reconnecting', 'live'])
   })
 
-  it('fails immediately without starting a session if there is no global WebSocket, as on Node 20', async () => {
+  it('fails immediately without starting a session if there is no global WebSocket', async () => {
     const failure = run('', 'lea', ['--import', 'data:text/javascript,delete globalThis.WebSocket'])
-    await expect(failure).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('Use Node 22') })
+    await expect(failure).rejects.toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('no global WebSocket'),
+    })
     const response = await fetch(`${main.url}/game/sessions?user_id=lea`)
     expect(await response.json()).toEqual({ sessions: [] })
   })

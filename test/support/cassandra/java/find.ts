@@ -26,7 +26,8 @@ export async function findJava17(): Promise<string> {
     if (found) seen.push(`${command} is ${found.version}`)
   }
   throw new ProviderUnavailableError(
-    `no Java ${REQUIRED_VERSION} found (${seen.join(', ') || 'no java at all'})`,
+    `no Java ${REQUIRED_VERSION} found (${seen.join(', ') || 'no java at all'}); ` +
+      `to run these tests, install Java ${REQUIRED_VERSION} and Maven, or start Docker`,
   )
 }
 
