@@ -17,6 +17,7 @@ const NEEDS = {
   'loopback addresses besides 127.0.0.1': () => hasLoopbackRange,
   'permission to mount': () => succeeds('unshare', '--mount', 'true'),
   'permission to create a PID namespace': () => succeeds('unshare', '--pid', '--fork', 'true'),
+  'a build of Node with Temporal': () => typeof Temporal !== 'undefined',
   Firefox: () => succeeds('firefox', '--version'),
   WebKitGTK: () => succeeds('which', 'WebKitWebDriver', 'xvfb-run'),
   Godot: () => succeeds('godot', '--version'),

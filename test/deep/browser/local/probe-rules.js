@@ -15,6 +15,8 @@ const MOVES = {
   context: (state, { players, queue, settings, previousSummary }) =>
     show(state, { players, queue, settings, previousSummary }),
   date: (state, { nowMs }) => show(state, [Date.now() - nowMs, new Date().getTime() - nowMs]),
+  temporal: (state, { nowMs }) =>
+    show(state, (globalThis.Temporal?.Now.instant().epochMilliseconds ?? nowMs) - nowMs),
   timeZone: (state) => show(state, new Date(0).getHours()),
   locale: (state) => show(state, (1234.5).toLocaleString()),
   topLevelDate: (state) => show(state, topLevelNowMs > 0),

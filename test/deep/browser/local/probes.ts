@@ -21,6 +21,7 @@ export const PROBES = {
   'a new match': ({ ann, bob }) => [describe(ann), describe(bob)],
   'the context': afterMove('context'),
   'the date': afterMove('date'),
+  'Temporal.Now': afterMove('temporal'),
   'the time zone': afterMove('timeZone'),
   'the locale': afterMove('locale'),
   'the date in top-level code': afterMove('topLevelDate'),

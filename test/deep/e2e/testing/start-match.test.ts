@@ -3,6 +3,7 @@ import type { Rules, RulesEvent, RulesPlayer } from '#src/backend/index.ts'
 import { type MatchOptions, RulesBugError, startMatch } from '#src/testing/index.ts'
 import { loadTestRules, type TestRules } from '#src/testing/load-rules.ts'
 import { TestMatch } from '#src/testing/test-match.ts'
+import { itNeeding } from '#support/needs.ts'
 import { useProjects } from '#support/rules-project.ts'
 
 type Log = (RulesEvent & { nowMs: number; roll: number; players: RulesPlayer[] })[]
@@ -57,6 +58,17 @@ describe('gamemesh/testing', () => {
     const match = await start()
     match.move('ann', { result: 'won' })
     expect(match.spectate()).toBe(2)
+  })
+
+  itNeeding('a build of Node with Temporal')('[RULES-680, MATCH-224] advances Temporal.Now', async () => {
+    const rules = writeProject(`export const reduce = () => ({ state: Temporal.Now.instant().toString() })
+      export const view = (state: string) => state`)
+    const match = await startMatch<Rules<string, object, string>>(rules, { players: ['ann', 'bob'] })
+
+    match.advance(90_000)
+    match.move('ann', {})
+
+    expect(match.state).toBe('2030-01-01T00:01:30Z')
   })
 
   it('[RULES-850] returns the entries that each player can read', async () => {
