@@ -3,6 +3,10 @@ import { defineConfig, type UserConfig } from 'vite'
 
 const inFolder = (name: string) => join(import.meta.dirname, name)
 
+// These are the oldest browsers that the pages support. Vite converts newer syntax, but adds no missing APIs.
+const TOOL_BROWSERS = ['chrome122', 'firefox135', 'ios18.4']
+const PLAYER_BROWSERS = ['chrome100', 'firefox100', 'ios15.4']
+
 /** `scripts/build-web.js` runs these builds in this order, except for `site`. */
 const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
   /** The script that is inlined in standalone reports. */
@@ -32,6 +36,7 @@ const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
   },
   /** The card game, which Gamemesh serves alongside the console. */
   cards: {
+    target: PLAYER_BROWSERS,
     outDir: inFolder('../dist/web'),
     modulePreload: { polyfill: false },
     // The code for pass-and-play has license notices.
@@ -63,5 +68,5 @@ export default defineConfig(({ mode }) => ({
   define: { IS_ON_SITE: mode === 'site' },
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   ssr: { noExternal: true },
-  build: { outDir: '../dist/web', emptyOutDir: false, target: 'es2022', ...BUILDS[mode] },
+  build: { outDir: '../dist/web', emptyOutDir: false, target: TOOL_BROWSERS, ...BUILDS[mode] },
 }))
