@@ -6,8 +6,7 @@ type Options = Parameters<typeof mock.timers.enable>[0]
  * Like `mock.timers.enable`, but real timers can still be cleared. Call `mock.timers.reset` to undo it.
  *
  * Test files share a process, so a `fetch` connection from an earlier test can close while timers are mocked. If its
- * keep-alive timer is not cleared, the timer fires after the connection has been garbage collected, and
- * Node 22 crashes.
+ * keep-alive timer is not cleared, the timer fires after the connection has been garbage collected.
  */
 export function enableMockTimers(options: Options): void {
   const clearRealTimer = clearTimeout

@@ -91,7 +91,7 @@ function dialTls(
   return socket
 }
 
-/** Maps OpenSSL and Node.js error codes to rejection reasons. Covers all supported Node.js versions. */
+/** Maps OpenSSL and Node.js error codes to rejection reasons. */
 const REJECTIONS_BY_CODE: ReadonlyArray<readonly [pattern: RegExp, rejection: Rejection]> = [
   [/BINDER_DOES_NOT_VERIFY|ALERT_DECRYPT_ERROR/, 'wrong_secret'],
   [/DID_NOT_RETURN_A_CERTIFICATE|CERTIFICATE_REQUIRED/, 'no_certificate'],

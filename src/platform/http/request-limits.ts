@@ -7,7 +7,7 @@ import type { ProblemCode } from './problems.ts'
 
 /**
  * A body may have this many pieces, plus one for every `BYTES_PER_BODY_PIECE`. A piece is a chunk, or the part of a
- * body that one packet delivers. Recent versions of Node merge the chunks that arrive together, but older ones do not.
+ * body that one packet delivers. Node 26.15 merges the chunks that arrive together, but Node 26.0 does not.
  */
 export const FREE_BODY_PIECES = 128
 export const BYTES_PER_BODY_PIECE = 256
@@ -19,8 +19,8 @@ const TOO_MANY_PIECES =
 const pieceCredits = new WeakMap<Socket, number>()
 
 /**
- * Recent versions of Node reject a request as soon as it exceeds this count, but older ones silently drop the extra
- * headers. The count leaves room for one more header, so that `hasTooManyHeaders` can detect such a request.
+ * Node 26.15 rejects a request as soon as it exceeds this count, but Node 26.0 silently drops the extra headers. The
+ * count leaves room for one more header, so that `hasTooManyHeaders` can detect such a request.
  */
 export function limitHeaderCount(server: Server): void {
   server.maxHeadersCount = MAX_HEADERS + 1

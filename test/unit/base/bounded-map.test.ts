@@ -12,6 +12,16 @@ describe('a full BoundedMap', () => {
     expect(Object.fromEntries(createFullMap()[method]('b', 3))).toEqual({ a: 1, b: 3 })
   })
 
+  it.each<[string, (map: Map<string, number>, key: string) => number]>([
+    ['getOrInsert', (map, key) => map.getOrInsert(key, 3)],
+    ['getOrInsertComputed', (map, key) => map.getOrInsertComputed(key, () => 3)],
+  ])('keeps its limit and its existing values in %s', (_method, getOrInsert) => {
+    const map = createFullMap()
+
+    expect([getOrInsert(map, 'a'), getOrInsert(map, 'c')]).toEqual([1, 3])
+    expect(Object.fromEntries(map)).toEqual({ b: 2, c: 3 })
+  })
+
   it('still evicts the oldest key first after set updates it', () => {
     expect([...createFullMap().set('a', 3).set('c', 4).keys()]).toEqual(['b', 'c'])
   })
