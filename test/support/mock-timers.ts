@@ -6,7 +6,7 @@ type Options = Parameters<typeof mock.timers.enable>[0]
  * Like `mock.timers.enable`, but real timers can still be cleared. Call `mock.timers.reset` to undo it.
  *
  * Test files share a process, so a `fetch` connection from an earlier test can close while timers are mocked. If its
- * keep-alive timer is not cleared, the timer fires after the connection has been garbage collected.
+ * keep-alive timer is not cleared, the timer fires in a later test, for a connection that no longer exists.
  */
 export function enableMockTimers(options: Options): void {
   const clearRealTimer = clearTimeout
