@@ -88,7 +88,7 @@ export class MeshClient {
       sent.once('error', (error) => {
         const explain = (received: unknown) =>
           fail(isHello(received) ? noControlApiMessage(this.#address) : CONNECTION_CLOSED_HINT)
-        // Since version 22.24, Node.js closes a connection if the peer sends data before the request is written.
+        // Node.js closes a connection if the peer sends data before the request is written.
         // Reconnect to read that data.
         if (socket.bytesWritten === 0 && error.name !== 'AbortError')
           this.#readGreeting().then(explain, reject)
