@@ -205,7 +205,8 @@ namespace Gamemesh
         public string? RematchOf => _snapshot.RematchOf;
 
         /// <summary>
-        /// The user ID of a private match's longest-standing member who is not away.
+        /// The user ID of a private match's longest-standing member who is not away. It is null if
+        /// your backend created the lobby without a host.
         /// </summary>
         public string? Host => _snapshot.Host;
 

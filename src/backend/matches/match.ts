@@ -51,7 +51,7 @@ export interface MatchFields {
   readonly turn?: readonly string[] | undefined
   /** What the rules tell every member about the game, such as the score. */
   readonly summaryJson?: string | undefined
-  /** What the host of the lobby has chosen. */
+  /** What the host of the lobby or an operator has chosen. */
   readonly settingsJson?: string | undefined
   /** Present if the match began as a lobby, even after it has started. */
   readonly lobby: Lobby | undefined
@@ -329,6 +329,8 @@ export interface Lobby {
   readonly code?: string
   /** True for a pool's waiting lobby, which has no host. */
   readonly isPublic?: true
+  /** True if an operator created the private lobby without a host, so that no player has control over the others. */
+  readonly isHostless?: true | undefined
   readonly rematch?: {
     readonly endedMatchId: string
     readonly playerCount: number

@@ -74,8 +74,10 @@ export function currentTurn(match: Match): string[] | undefined {
 
 /** The host of a private match is its longest-standing member who is not away, unless all of them are. */
 export function findHost(match: Match): Member | undefined {
+  if (!isPrivate(match) || match.lobby?.isHostless) return undefined
+
   const members = currentMembers(match)
-  return isPrivate(match) ? (members.find(({ away }) => !away) ?? members[0]) : undefined
+  return members.find(({ away }) => !away) ?? members[0]
 }
 
 /** Lists each player once, and omits those who only visited the lobby. */

@@ -118,15 +118,16 @@ export class LobbyService {
     }
     const nowMs = runtime.wallNowMs()
     if (ticket.code !== undefined) {
-      const { pool, team = 0 } = offer.request
-      const host = toMember(offer, ticket.version, team, nowMs)
+      const { pool, team = 0, isHostless } = offer.request
+      const firstMember = toMember(offer, ticket.version, team, nowMs)
       const lobby = createLobby(
         this.#matchId(ticket.code),
         ticket.code,
         queue,
         pool,
         gameServers.regionsFor(queue.name),
-        host,
+        firstMember,
+        isHostless,
       )
       return ticketState(ticket, await attempt.writeMatch(undefined, this.#startIfFull(lobby, queue)))
     }
@@ -228,10 +229,11 @@ export class LobbyService {
 
   /**
    * Nobody else may be online, so an asynchronous lobby starts when its last seat is filled.
-   * Throws if the rules reject that.
+   * Throws if the rules reject that. A lobby without a host waits for the operator, because a player could otherwise
+   * start it by giving the code to a friend.
    */
   #startIfFull(lobby: Match, queue: Queue): Match {
-    if (lobby.status !== 'lobby' || !lobby.isAsync) return lobby
+    if (lobby.status !== 'lobby' || !lobby.isAsync || lobby.lobby.isHostless) return lobby
 
     const isFull = lobby.lobby.rematch
       ? hasEveryoneAccepted(lobby)

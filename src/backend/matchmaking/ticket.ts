@@ -51,6 +51,8 @@ export interface TicketRequest {
   readonly isProfileLocked?: true | undefined
   /** `new`, `rematch`, or the code of the lobby to join. Such a ticket is never offered to the matcher. */
   readonly lobby?: string | undefined
+  /** True if `lobby` is `new`, and the lobby must have no host. */
+  readonly isHostless?: true | undefined
   /** The ID of the ended match, if `lobby` is `rematch`. */
   readonly rematchOf?: string | undefined
   /** The requested team in the lobby. */

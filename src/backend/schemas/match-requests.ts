@@ -61,7 +61,7 @@ const profileValue = rulesInput(MAX_PROFILE_BYTES).meta({
 })
 
 const settingsValue = rulesInput(MAX_SETTINGS_BYTES).meta({
-  description: `Any JSON value of up to ${MAX_SETTINGS_BYTES} bytes, without \`__proto__\` as a key or a string. Only the host can change the settings, and a change clears every \`ready\`.`,
+  description: `Any JSON value of up to ${MAX_SETTINGS_BYTES} bytes, without \`__proto__\` as a key or a string. Only the host or an operator can change the settings, and a change clears every \`ready\`.`,
 })
 
 const NUMBER_DESCRIPTION =
@@ -77,6 +77,10 @@ export const ticketRequest = z
     // Players type the code, so the route reports a malformed one like any other wrong code.
     lobby: z.string('must be a string').optional().meta({
       description: '`new` creates a lobby, and a code joins one. Case and hyphens are ignored in a code.',
+    }),
+    host: z.boolean('must be true or false').optional().meta({
+      description:
+        'Set it to `false` to create a lobby without a host. Only an operator can then change the settings or start the match, and no player can remove another. It requires an operator token, and `lobby` must be `new`.',
     }),
     rematch_of: sessionIdInput.optional().meta({
       description:

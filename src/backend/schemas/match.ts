@@ -22,7 +22,9 @@ const member = z.object({
   data: z.unknown().meta({ description: 'The `data` of the member’s ticket, or `null`.' }),
 })
 
-const settings = z.unknown().meta({ description: 'What the host of the lobby chose, or `null`.' })
+const settings = z
+  .unknown()
+  .meta({ description: 'What the host of the lobby or an operator chose, or `null`.' })
 
 const logEntry = z.strictObject({
   state_version: z.int().min(1).meta({ description: 'The state version that the entry’s event produced.' }),
@@ -90,9 +92,10 @@ export const matchResponse = z
       .string()
       .optional()
       .meta({ description: 'The code of a private match. A rematch has none.', example: 'K7Q2-9XMA' }),
-    host: userId
-      .optional()
-      .meta({ description: 'The longest-standing member of a private match who is not away.' }),
+    host: userId.optional().meta({
+      description:
+        'The longest-standing member of a private match who is not away. Absent if an operator created the lobby without a host.',
+    }),
     start_error: z.enum(['no_capacity', 'rejected', 'allocation_failed', 'member_left']).optional().meta({
       description: 'Why the match became a lobby again after its last start.',
     }),

@@ -197,7 +197,7 @@ async function sendOnSocket({ app, request, advance }: Server, userId: string, m
 
 const targets: Record<string, Target<Server>> = {
   async 'PUT /game/players/:player_id/ticket'({ request, readTicket, advance }, mutate, id) {
-    const sample: Required<Omit<z.input<typeof ticketRequest>, 'lobby' | 'team' | 'rematch_of'>> = {
+    const sample: Required<Omit<z.input<typeof ticketRequest>, 'lobby' | 'host' | 'team' | 'rematch_of'>> = {
       queue: 'trios',
       number: 1,
       skill: 1500,
@@ -268,6 +268,14 @@ const targets: Record<string, Target<Server>> = {
       assert.ok(matchResponse.parse(stored).teams[sent.team ?? 1]?.includes(id))
     }
     return isCreated
+  },
+  async 'a ticket for a lobby without a host'({ request, readTicket }, mutate, id) {
+    const body = toJson(mutate({ queue: 'trios', lobby: 'new', host: false }))
+    if (!isAccepted(await request(`PUT ${ticketPath(id)}`, body))) return false
+
+    const { match } = await readTicket(id)
+    assert.equal(match?.host, parseExactly(body).host === false ? undefined : id)
+    return true
   },
   async 'a ticket in an asynchronous queue'({ request, listMatches, advance }, mutate, id) {
     const body = toJson(mutate({ queue: 'daily', number: 1, pool: id, party: [id], data: 'mage' }))
@@ -344,6 +352,12 @@ const targets: Record<string, Target<Server>> = {
         [stored.ready, stored.profiles[0]?.profile ?? null, stored.settings],
         [sent.ready ? [sent.user_id] : [], sent.profile ?? null, sent.settings ?? null],
       ),
+  ),
+  'the settings of a lobby from an operator': matchWrite(
+    ['PUT', 'lobby'],
+    'lobby',
+    () => ({ settings: { minutes: 5 } }),
+    (stored, sent) => assert.deepEqual(stored.settings, sent.settings),
   ),
   'POST /game/matches/:match_id/start': matchWrite(
     ['POST', 'start'],

@@ -290,7 +290,8 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     roles: ['player', 'operator'],
     operationId: 'updateLobby',
     summary: 'Change a member’s readiness or profile, or a lobby’s settings',
-    description: 'An omitted field stays as it is, and a rejected request changes nothing. Safe to retry.',
+    description:
+      'An omitted field stays as it is, and a rejected request changes nothing. Safe to retry. A request with a `user_id` has only that member’s permissions. To change the settings as an operator, send only `settings`.',
     requestBody: jsonBody(lobbyRequest),
     responses: {
       ...MATCH_RESPONSES,

@@ -159,8 +159,15 @@ export function matchesRouter(
   router
     .route('/game/matches/:match_id/lobby')
     .put(allowMember, noQuery, matchBytes, middleware.shedLoad, async (req, res) => {
+      const { caller, context } = res.locals
       const body = parseBody(lobbyRequest, req.body)
-      const userId = (res.locals.userId = memberId(res.locals.caller, body.user_id))
+      if (caller.kind === 'operator' && body.settings !== undefined && !isForMember(body)) {
+        const match = await matches.setSettingsAsOperator(matchId(req, res), body.settings, context)
+        sendJson(res, fullMatchView(match, viewer))
+        return
+      }
+
+      const userId = (res.locals.userId = memberId(caller, body.user_id))
       const update = {
         userId,
         isReady: body.ready,
@@ -169,7 +176,7 @@ export function matchesRouter(
         settingsVersion: body.settings_version,
         version: body.version,
       }
-      const match = await matches.updateLobby(matchId(req, res), update, res.locals.context)
+      const match = await matches.updateLobby(matchId(req, res), update, context)
       sendJson(res, memberMatchView(match, userId, viewer))
     })
     .all(methodNotAllowed)
@@ -294,6 +301,11 @@ function toActor(req: Request, caller: Caller): Actor {
   if (token !== undefined) return { kind: 'allocated-server', token }
   if (caller.kind === 'player') return { kind: 'player', userId: caller.userId }
   return { kind: caller.kind === 'operator' || caller.kind === 'game-server' ? caller.kind : 'anonymous' }
+}
+
+/** Returns true if the update names a member, or has a field that applies only to a member. */
+function isForMember({ user_id: userId, ready, profile, version }: z.output<typeof lobbyRequest>): boolean {
+  return [userId, ready, profile, version].some((value) => value !== undefined)
 }
 
 /** Returns the member who leaves, and who requests it: that member, the lobby's host, the game server or a backend. */

@@ -1,7 +1,7 @@
 import type { Request, Response, Router } from 'express'
 import type { z } from 'zod'
 import { parseJson } from '../../../base/exact-json.ts'
-import { actsForAnyUser, checkUser, forbidden } from '../../../platform/http/callers.ts'
+import { actsForAnyUser, type Caller, checkUser, forbidden } from '../../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed, sendJson } from '../../../platform/http/express.ts'
 import { parseJsonObject } from '../../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../../platform/http/middleware/request-log.ts'
@@ -54,6 +54,7 @@ export function ticketsRouter(deps: TicketsRouterDeps, middleware: Middleware): 
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
       let body = validate(ticketRequest, parseJsonObject(req.body, parseJson))
+      checkHostField(body, caller)
       await newcomers.checkPlayer(userId, res.locals)
       const isFromBackend = actsForAnyUser(caller) || undefined
       let isProfileLocked = body.profile === undefined ? undefined : isFromBackend
@@ -130,6 +131,14 @@ function findQueue(queues: Queues, name: string | undefined): Queue {
   return queue
 }
 
+/** Only an operator can start a lobby without a host, so no other caller may create one, even in an open cluster. */
+function checkHostField({ host, lobby }: TicketBody, caller: Caller): void {
+  if (host === undefined) return
+  if (lobby !== 'new') throw invalidField('host', 'can be set only if lobby is "new"')
+  if (caller.kind !== 'operator')
+    throw forbidden('Only an operator can set host. Create the lobby with an operator token.')
+}
+
 function checkRematchFields(body: TicketBody, isFromBackend: boolean): void {
   for (const field of ['queue', 'pool', 'lobby', 'team', 'party', 'profile'] as const)
     if ((body[field] ?? '') !== '') throw invalidField(field, 'cannot be set together with rematch_of')
@@ -172,6 +181,7 @@ function toTicketRequest(body: TicketBody, userId: string, queue: Queue): Ticket
     dataJson: body.data,
     profileJson: body.profile,
     lobby,
+    isHostless: body.host === false || undefined,
     rematchOf: body.rematch_of,
     team,
     ...(party.length > 1 && { party: toParty(party) }),

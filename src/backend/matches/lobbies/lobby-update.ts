@@ -1,6 +1,6 @@
 import { MatchLimitError, MatchRejectedError } from '../errors.ts'
 import { checkHost } from '../match-access.ts'
-import type { LobbyMatch, Match, Member } from '../match.ts'
+import { isPrivate, type LobbyMatch, type Match, type Member } from '../match.ts'
 import { findMember, updateMember } from '../roster.ts'
 import { nextVersion } from '../versioned-rows.ts'
 import { checkNotRematch } from './rematch.ts'
@@ -36,8 +36,7 @@ export function applyLobbyUpdate(match: Match, update: LobbyUpdate, nowMs: numbe
   // A retry of an applied update must succeed even if the match has started in the meantime.
   if (match.lobby && !changesSettings && !changesProfile && !changesReady) return match
 
-  if (match.status !== 'lobby')
-    throw new MatchRejectedError('lobby_closed', 'The match is starting, has started or has ended.')
+  if (match.status !== 'lobby') throw lobbyClosed()
   if (changesSettings || changesReady) checkNotRematch(match, 'change the settings or your readiness')
   if (changesSettings) checkHost(match, { kind: 'player', userId: member.userId })
   if (changesProfile && member.isProfileLocked)
@@ -51,7 +50,21 @@ export function applyLobbyUpdate(match: Match, update: LobbyUpdate, nowMs: numbe
     lobbyUpdate: { version: nextVersion(match), refilledAtMs: chargeUpdate(member, nowMs) },
   })
   const counted = changesProfile ? countProfileChange(next) : next
-  return changesSettings ? replaceSettings(counted, update) : counted
+  return changesSettings ? replaceSettings(counted, update.settingsJson, member.userId) : counted
+}
+
+/** Changes the settings for an operator, who is not a member. Safe to retry, even after the start. */
+export function applyOperatorSettings(match: Match, settingsJson: string): Match {
+  if (!isPrivate(match)) throw new MatchRejectedError('forbidden', 'Only a private lobby has settings.')
+  if (!differs(settingsJson, match.settingsJson)) return match
+
+  if (match.status !== 'lobby') throw lobbyClosed()
+  checkNotRematch(match, 'change the settings')
+  return replaceSettings(match, settingsJson)
+}
+
+function lobbyClosed(): MatchRejectedError {
+  return new MatchRejectedError('lobby_closed', 'The match is starting, has started or has ended.')
 }
 
 function differs(requestedJson: string | undefined, currentJson = 'null'): boolean {
@@ -63,7 +76,7 @@ function checkSettingsVersion({ lobby }: LobbyMatch, update: LobbyUpdate): void 
   if (isReady && settingsJson === undefined && settingsVersion !== (lobby.settingsVersion ?? 0))
     throw new MatchRejectedError(
       'settings_changed',
-      'The host has changed the settings. Review them, and confirm again that you are ready.',
+      'The settings have changed. Review them, and confirm again that you are ready.',
     )
 }
 
@@ -92,12 +105,14 @@ function countProfileChange(match: LobbyMatch): LobbyMatch {
   return { ...match, lobby: { ...lobby, profileChanges: (lobby.profileChanges ?? 0) + 1 } }
 }
 
-function replaceSettings(match: LobbyMatch, { userId, settingsJson }: LobbyUpdate): LobbyMatch {
+function replaceSettings(match: LobbyMatch, settingsJson: string | undefined, senderId?: string): LobbyMatch {
   const { lobby, members } = match
   return {
     ...match,
     settingsJson,
     lobby: { ...lobby, settingsVersion: (lobby.settingsVersion ?? 0) + 1 },
-    members: members.map((member) => (member.userId === userId ? member : { ...member, isReady: undefined })),
+    members: members.map((member) =>
+      member.userId === senderId ? member : { ...member, isReady: undefined },
+    ),
   }
 }

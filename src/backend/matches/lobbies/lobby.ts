@@ -14,12 +14,14 @@ export function createLobby(
   config: MatchConfig,
   pool: string,
   regions: readonly string[],
-  host: Member,
+  firstMember: Member,
+  isHostless?: true,
 ): LobbyMatch {
-  const draft = draftMatch(matchId, config, pool, regions, [host])
+  const draft = draftMatch(matchId, config, pool, regions, [firstMember])
   return openLobby(draft, {
     code,
-    expiresAtMs: host.joinedAtMs + policyOf(config).lobbyMs,
+    isHostless,
+    expiresAtMs: firstMember.joinedAtMs + policyOf(config).lobbyMs,
     admitsStrangers: config.backfillsPrivate,
   })
 }
