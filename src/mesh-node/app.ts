@@ -40,8 +40,9 @@ export function createMeshApp(deps: MeshAppDeps, streams: EventStreams): Express
   }
   app.use(checkHost({ names: hostNames, remedy: "use the node's address or localhost" }))
 
-  app.use(meshRouter(node, streams, createAuth(nodeAccess(access))))
-  app.use(metricsRouter(node.metrics))
+  const auth = createAuth(nodeAccess(access))
+  app.use(meshRouter(node, streams, auth))
+  app.use(metricsRouter(node.metrics, auth.allow('operator')))
 
   app.use(notFound('no route matches this path; docs/gossip/mesh.md lists the routes'))
   // The problem type is `about:blank`, which is how the CLI distinguishes a mesh node from other Gamemesh servers.
@@ -49,7 +50,7 @@ export function createMeshApp(deps: MeshAppDeps, streams: EventStreams): Express
   return app
 }
 
-/** Serves only `GET /metrics`. Use this app when Prometheus cannot reach the mesh port. */
+/** Serves only `GET /metrics`, without authentication, for a scraper that cannot use the mesh port. */
 export function createMetricsApp(metrics: MetricsSource, deps: ServerDeps): Express {
   return createBaseApp(deps).use(
     metricsRouter(metrics),

@@ -99,7 +99,7 @@ export const nodeSettings = {
     placeholder: 'HOST:PORT',
     parse: address,
     defaultDescription: "the node's own port only",
-    description: 'an extra address that serves only /metrics',
+    description: 'an extra address that serves only /metrics, to anyone',
   },
   preset: {
     ...choice('timing preset (probes every 100 ms, 1 s or 5 s)', ['local', 'lan', 'wan']),

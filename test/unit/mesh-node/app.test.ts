@@ -14,6 +14,29 @@ describe("a node's app", () => {
     expect(await api.get('/metrics')).toMatchObject({ status: 200, type: 'text/plain', text: 'a 1\n' })
   })
 
+  it.each(['secret', 'certificates'] as const)(
+    '[CTL-1] requires the %s for the metrics, unless reads are open',
+    async (security) => {
+      const rejection = await meshFixture({ security, openReads: false }).api.get('/metrics')
+      expect(rejection).toMatchObject({ status: 403, text: expect.stringContaining('--open-reads') })
+
+      await meshFixture({ security, openReads: true }).api.get('/metrics').expect(200, 'a 1\n')
+    },
+  )
+
+  it('[CTL-1] serves the metrics of an unprotected node only to its own machine, unless reads are open', async () => {
+    const scrapeThroughProxy = (openReads: boolean) =>
+      meshFixture({ security: 'plain', openReads }).api.get('/metrics').set('x-forwarded-for', '203.0.113.9')
+
+    await scrapeThroughProxy(false).expect(403)
+    await scrapeThroughProxy(true).expect(200)
+  })
+
+  it('[CTL-1] rejects a request for the metrics from a web page, even if reads are open', async () => {
+    const { api } = meshFixture({ security: 'plain', openReads: true })
+    await api.get('/metrics').set('origin', 'http://evil.example').expect(403)
+  })
+
   it('returns errors with the problem type that the CLI uses to recognize a node', async () => {
     expect(await meshFixture().api.get('/nothing')).toMatchObject({
       status: 404,
