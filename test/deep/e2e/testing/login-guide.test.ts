@@ -1,10 +1,11 @@
 import { spawnSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { parseEnv } from 'node:util'
 import { expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
@@ -56,6 +57,71 @@ async function startSession(url: string, { userId, token }: { userId: string; to
   const session = await client.start(userId)
   await session.exit()
 }
+
+interface LoginService {
+  signToken(userId: string): string
+  upgradeGuest(guestToken: string): Promise<{ userId: string; token: string }>
+}
+
+/** Returns the guide's settings for a shared secret. */
+function sharedSecretEnv() {
+  const [block = ''] = /^# Shared secret\n[^`]+/m.exec(readProjectFile(GUIDE)) ?? []
+  return parseEnv(block) as { PLAYER_KEY: string }
+}
+
+/** Runs the guide's code for a login service, with stand-ins for the parts that a studio writes itself. */
+async function loadLoginService(folder: string): Promise<LoginService> {
+  const blocks = readProjectFile(GUIDE).matchAll(/^```ts\n(import [^\n]*'fast-jwt'.*?)^```/gms)
+  const standIns = `const process = { env: ${JSON.stringify(sharedSecretEnv())} }
+    const guestIds = new Set()
+    const accounts = {
+      insert({ guestId }) {
+        if (guestIds.has(guestId)) throw new Error('duplicate guestId')
+        guestIds.add(guestId)
+      },
+    }
+    function moveProgress() {}`
+  const file = join(folder, 'login-service.mts')
+  writeFileSync(file, [standIns, ...blocks.map(([, code]) => code)].join('\n'))
+  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'), 'junction')
+  return import(pathToFileURL(file).href)
+}
+
+it("[DOC-2171] the guide's shared secret logs in players, but not with tokens that have another purpose", async () => {
+  const env = sharedSecretEnv()
+  await using cluster = new InProcessCluster(env)
+  const { url } = await cluster.addServer()
+  const service = await loadLoginService(cluster.folder)
+
+  await startSession(url, { userId: 'ann', token: service.signToken('ann') })
+
+  const sign = createSigner({ key: env.PLAYER_KEY, expiresIn: '1h' })
+  for (const token of [sign({ sub: 'ann' }), sign({ sub: 'ann', aud: 'unsubscribe' })])
+    await expect(startSession(url, { userId: 'ann', token })).rejects.toMatchObject(UNAUTHORIZED)
+})
+
+it("[DOC-2172] a guest's token is no key to the account that the guide upgrades the guest to", async () => {
+  await using cluster = new InProcessCluster({ ...sharedSecretEnv(), GUESTS: 'true' })
+  const { url } = await cluster.addServer()
+  const service = await loadLoginService(cluster.folder)
+  const stolen = (await loginAsGuest(url, { key: 'upgraded' })).token()
+
+  const account = await service.upgradeGuest(stolen)
+  await startSession(url, account)
+
+  await expect(startSession(url, { ...account, token: stolen })).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(service.upgradeGuest(stolen)).rejects.toThrow('duplicate guestId')
+})
+
+it("[DOC-2172] the guide's upgrade rejects a forged token, and the token of an account", async () => {
+  await using cluster = new InProcessCluster()
+  const service = await loadLoginService(cluster.folder)
+  const forge = createSigner({ key: 'another secret', expiresIn: '1h' })
+
+  const forged = forge({ sub: 'guest-1', aud: 'gamemesh', gamemesh_guest: true })
+  await expect(service.upgradeGuest(forged)).rejects.toThrow('signature')
+  await expect(service.upgradeGuest(service.signToken('ann'))).rejects.toThrow('does not belong to a guest')
+})
 
 it.each([SUPABASE, FIREBASE])('[DOC-962] the starter accepts its own players from $name', async (service) => {
   await using standIn = await startStandIn(service)
