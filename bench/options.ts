@@ -29,6 +29,7 @@ const SCENARIO_NAMES = [
   'play-kill-75',
   'play-freeze-75',
   'play-idle',
+  'play-renewal',
 ] as const
 export type ScenarioName = (typeof SCENARIO_NAMES)[number]
 

@@ -13,6 +13,7 @@ import {
   frozenServer,
   idlePlayers,
   regionLossInPlay,
+  secretRenewal,
   stalledPlay,
   storeCut,
 } from './timed-play/scenarios.ts'
@@ -43,6 +44,7 @@ const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   'play-kill-75': regionLossInPlay('killed'),
   'play-freeze-75': regionLossInPlay('frozen'),
   'play-idle': idlePlayers,
+  'play-renewal': secretRenewal,
 }
 
 /** Runs each scenario on a new cluster, and compares the results with their targets. */

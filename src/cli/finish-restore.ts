@@ -1,5 +1,5 @@
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
-import { hasSecret, renewSecret } from '../backend/regions/cluster-secret.ts'
+import { hasSecret, replaceSecret } from '../backend/regions/cluster-secret.ts'
 import { generateSecret } from '../backend/startup/open-access.ts'
 import { startGeneration } from '../backend/storage/generation.ts'
 import { silentLogger } from '../base/logger-port.ts'
@@ -27,8 +27,8 @@ export function finishRestore(argv: readonly string[]): Promise<number> {
             'this store contains no restored cluster; restore the whole backup first, and check DATA_DIR or CASSANDRA_KEYSPACE',
           )
 
-        // Tokens that were revoked after the backup would otherwise be valid again.
-        await renewSecret(values, generateSecret(), Date.now())
+        // Tokens that were revoked after the backup would otherwise be valid again, and so would a leaked secret.
+        await replaceSecret(values, generateSecret())
         await startGeneration(values, Date.now())
 
         return 'The restore is finished. Start or restart every server, and issue new tokens with "gamemesh token NAME".'

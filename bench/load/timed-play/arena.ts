@@ -114,6 +114,8 @@ export async function startArena(directory: string) {
   }
 
   return Object.assign(stack.move(), {
+    cluster,
+    servers,
     urls,
     duels,
     proxy,

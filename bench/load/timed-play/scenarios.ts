@@ -39,6 +39,8 @@ const AFTER_REGION_LOSS_SECONDS = 35
  */
 const STORE_CAPACITY = 107
 const MAX_FAILOVER_WAIT_SECONDS = { killed: 15, frozen: 35 }
+/** Covers the minute in which the old secret is accepted, and the time that the mesh needs to declare a server dead. */
+const AFTER_RENEWAL_MS = 80_000
 const OVERCHARGE = 'most time taken from a chess clock'
 
 export function stalledPlay(seconds: number): Scenario {
@@ -149,6 +151,42 @@ export const idlePlayers: Scenario = async (directory) => {
     atMost("delay of a silent player's timer", Math.max(...silent.map(timerDelayMs)) / 1_000, 1, ' s'),
     regressionLimit("delay of a hostile player's timer", timerDelayMs(attacked) / 1_000, 1.2, ' s'),
     atLeast('illegal moves that reached the rules', hostile.illegalMoves, 1),
+  ])
+}
+
+export const secretRenewal: Scenario = async (directory) => {
+  await using arena = await startArena(directory)
+  const duels = await arena.addDuels(MATCHES)
+  await sleep(LEAD_IN_MS)
+
+  const disconnected = new Set<string>()
+  for (const session of duels.flatMap(({ sessions }) => sessions))
+    session.on('connection', ({ status }) => status === 'live' || disconnected.add(session.userId))
+
+  const { status, stderr } = await arena.cluster.run(['secret', '--renew'])
+  if (status !== 0) throw new Error(`the renewal failed: ${stderr}`)
+  await sleep(AFTER_RENEWAL_MS)
+
+  const countLogs = (message: string) =>
+    arena.servers.filter((server) => server.log().includes(message)).length
+  const relocations = await Promise.all(
+    arena.servers.map((server) => sumMetric(server, /session_relocations_total/)),
+  )
+  const disconnectedCount = disconnected.size
+  return titled('The cluster secret is renewed', [
+    ...checkExperience(summarize(await arena.finish())),
+    atLeast(
+      'servers that switched to the new secret',
+      countLogs('cluster secret renewed'),
+      arena.servers.length,
+    ),
+    atMost('servers that declared a peer dead', countLogs('a server in the mesh stopped responding'), 0),
+    atMost(
+      'sessions relocated',
+      relocations.reduce((sum, count) => sum + count),
+      0,
+    ),
+    atMost('players disconnected', disconnectedCount, 0),
   ])
 }
 

@@ -49,6 +49,22 @@ export async function renewSecret(values: ClusterValues, generated: string, nowM
   // Write the renewal record first, so that a server that reads the new secret also finds the record.
   if (current !== undefined)
     await values.replace(RENEWAL_NAME, await values.read(RENEWAL_NAME), `${current} ${generated} ${nowMs}`)
+  await swapSecret(values, current, generated)
+}
+
+/**
+ * Replaces the cluster secret while no server is running. Unlike `renewSecret`, this function writes no renewal record,
+ * so a server that starts afterward never accepts the previous secret.
+ */
+export async function replaceSecret(values: ClusterValues, generated: string): Promise<void> {
+  await swapSecret(values, await values.read(SECRET_NAME), generated)
+}
+
+async function swapSecret(
+  values: ClusterValues,
+  current: string | undefined,
+  generated: string,
+): Promise<void> {
   const stored = await values.replace(SECRET_NAME, current, generated)
   if (stored !== generated) throw new Error('another command renewed the cluster secret at the same time')
 }
@@ -84,7 +100,7 @@ export class ClusterSecret {
   #hasRenewalRecord = false
   /**
    * The previous secret if this server started after the renewal, and undefined otherwise. This secret verifies only
-   * server credentials, so that restoring a backup cannot make old operator tokens valid again.
+   * server credentials, because a new server needs it only to talk to its peers.
    */
   serverOnlySecret: Uint8Array | undefined
   /** Whether the cluster requires every server to have a PLAYER_KEY. */
@@ -112,7 +128,7 @@ export class ClusterSecret {
    * may call this method, because operator tokens must always be derived from the new secret.
    */
   async joinRenewal(): Promise<void> {
-    const renewal = this.#parseRenewal(await this.#values.read(RENEWAL_NAME))
+    const renewal = parseRenewal(await this.#values.read(RENEWAL_NAME), encodeSecret(this.#current))
     if (!renewal) return
     // Use the absolute value, so that a timestamp in the future cannot extend the previous secret's lifetime.
     const ageMs = Math.abs(this.#runtime.wallNowMs() - renewal.atMs)
@@ -146,7 +162,10 @@ export class ClusterSecret {
       this.isProtected = await isProtected(this.#values)
       if (stored === undefined || stored === encodeSecret(this.#current))
         return await this.#deleteExpiredRenewal()
-      this.#keepPrevious(this.#current, 0, ACCEPT_PREVIOUS_MS)
+      // After two quick renewals, only some servers have seen the secret between them. All of them take the previous
+      // secret from the record, so that they still accept each other's credentials and links.
+      const renewal = parseRenewal(await this.#values.read(RENEWAL_NAME), stored)
+      this.#keepPrevious(renewal ? decodeSecret(renewal.previous) : this.#current, 0, ACCEPT_PREVIOUS_MS)
       this.#current = decodeSecret(stored)
       this.#log.info('cluster secret renewed; the previous secret stays valid for one minute')
     } catch (error) {
@@ -169,19 +188,23 @@ export class ClusterSecret {
   async #deleteExpiredRenewal(): Promise<void> {
     if (!this.#hasRenewalRecord || this.#ageMs() < this.#acceptPreviousMs) return
     const record = await this.#values.read(RENEWAL_NAME)
-    if (this.#parseRenewal(record)) await this.#values.replace(RENEWAL_NAME, record, undefined)
+    if (parseRenewal(record, encodeSecret(this.#current)))
+      await this.#values.replace(RENEWAL_NAME, record, undefined)
     this.#hasRenewalRecord = false
-  }
-
-  /** Parses a renewal record. Returns undefined if the record's new secret is not the current secret. */
-  #parseRenewal(record: string | undefined): { previous: string; atMs: number } | undefined {
-    const [, previous = '', next, atMs] = /^(\S+) (\S+) (\d+)$/.exec(record ?? '') ?? []
-    return next === encodeSecret(this.#current) ? { previous, atMs: Number(atMs) } : undefined
   }
 
   #ageMs(): number {
     return this.#runtime.monotonicNowMs() - this.#renewedAtMs
   }
+}
+
+/** Parses a renewal record. Returns undefined if the record's new secret is not `current`. */
+function parseRenewal(
+  record: string | undefined,
+  current: string,
+): { previous: string; atMs: number } | undefined {
+  const [, previous = '', next, atMs] = /^(\S+) (\S+) (\d+)$/.exec(record ?? '') ?? []
+  return next === current ? { previous, atMs: Number(atMs) } : undefined
 }
 
 function decodeSecret(secret: string): Uint8Array {

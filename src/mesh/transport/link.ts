@@ -38,10 +38,10 @@ export class Link {
   readonly dialed: string | undefined
   /** The dialed address, or the remote IP address of an incoming connection. */
   readonly remote: string
+  readonly socket: Socket
   readonly #localHello: Hello
   readonly #limits: TcpLimits
   readonly #handler: LinkHandler
-  readonly #socket: Socket
   readonly #reader: LinkReader
   readonly #writer: LinkWriter
   #peer: Hello | undefined
@@ -55,7 +55,7 @@ export class Link {
     this.#localHello = hello
     this.#limits = limits
     this.#handler = handler
-    this.#socket = socket
+    this.socket = socket
     this.#writer = new LinkWriter(
       socket,
       limits.writeStallMs,
@@ -107,20 +107,20 @@ export class Link {
     this.#writer.stop()
     // Defer the call to `end`. Ending a TLS socket inside its data handler would discard the rest of the received data.
     setImmediate(() => {
-      if (this.#socket.writable) this.#socket.end()
+      if (this.socket.writable) this.socket.end()
     })
     clearTimeout(this.#deadline)
-    this.#deadline = setTimeout(() => this.#socket.destroy(), LINGER_MS)
+    this.#deadline = setTimeout(() => this.socket.destroy(), LINGER_MS)
   }
 
   /** Closes immediately without flushing. */
   abort(reason: string, fault = false): void {
     if (this.#end?.lost !== true) this.#end = { reason, fault, lost: true }
-    this.#socket.destroy()
+    this.socket.destroy()
   }
 
   #open(): void {
-    const socket = this.#socket
+    const socket = this.socket
     socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS)
     socket.on('error', (error) => {
       this.#end ??= { reason: errorCode(error), fault: false, lost: true }

@@ -79,6 +79,11 @@ export class Peer {
     link.serve(this.queue)
   }
 
+  /** Opens a new link while the current one keeps working. If the attempt succeeds, the new link takes over. */
+  replaceLink(): void {
+    this.#cancelDial ??= this.#context.dial(this)
+  }
+
   /** Called when a connection attempt succeeds, but the new link is discarded in favor of an existing link. */
   dialSettled(): void {
     this.#cancelDial = undefined

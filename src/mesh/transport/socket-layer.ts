@@ -7,7 +7,12 @@ export interface SocketLayer {
   serve(events: ServeEvents): SocketLayerServer
   /** Calls exactly one of the callbacks, unless the socket is destroyed first. */
   dial(target: DialTarget, onReady: (socket: Socket) => void, onFailed: (reason: string) => void): Socket
+  /** Returns the status of the secret that authenticated a socket. Absent if the layer's secret cannot be renewed. */
+  readonly secretStatus?: (socket: Socket) => SecretStatus
 }
+
+/** An `accepted` secret is still valid, but new connections use another one. */
+export type SecretStatus = 'current' | 'accepted' | 'expired'
 
 interface ServeEvents {
   readonly handshakeTimeoutMs: number

@@ -14,7 +14,14 @@ import {
   parseAddress,
 } from './addresses.ts'
 import { type Admitted, Listener, type OtherProtocol } from './listener.ts'
-import { checkedLookup, dial, discard, plainLayer, type SocketLayer } from './socket-layer.ts'
+import {
+  checkedLookup,
+  dial,
+  discard,
+  plainLayer,
+  type SecretStatus,
+  type SocketLayer,
+} from './socket-layer.ts'
 import { checkHello, type Hello } from './hello.ts'
 import { DEFAULT_TCP_LIMITS, type TcpLimits } from './limits.ts'
 import { Link, type LinkEnd, type LinkHandler, prefersNewLink } from './link.ts'
@@ -57,6 +64,7 @@ interface Attempt {
 const INSTANCE_BYTES = 12
 /** The maximum number of addresses that are remembered as aliases of this node. */
 const MAX_SELF_ADDRESSES = 64
+const SECRET_CHECK_INTERVAL_MS = 1_000
 
 /**
  * Sends frames over TCP, with optional TLS. Each pair of nodes shares one bidirectional connection, opened on demand.
@@ -75,6 +83,7 @@ export class TcpTransport implements Transport {
   readonly #admitted = new Map<Link, Admitted>()
   readonly #selfAddresses = new Set<string>()
   #listener: Listener | undefined
+  #secretCheck: NodeJS.Timeout | undefined
   #address = ''
   #sequence = 0
   #closing: Promise<void> | undefined
@@ -120,6 +129,11 @@ export class TcpTransport implements Transport {
     this.#address = formatAddress({ host, port: advertisedPort === 0 ? (port ?? 0) : advertisedPort })
     this.#selfAddresses.add(this.#address)
     this.#notices.setHandler(handler)
+    const { secretStatus } = this.#layer
+    if (secretStatus) {
+      const check = () => runGuarded(this.#notices, () => this.#checkSecrets(secretStatus))
+      this.#secretCheck = setInterval(check, SECRET_CHECK_INTERVAL_MS).unref()
+    }
   }
 
   send(address: Address, frame: Uint8Array, priority: Priority): void {
@@ -299,6 +313,23 @@ export class TcpTransport implements Transport {
     this.#onChanged()
   }
 
+  /**
+   * A peer authenticates only when it connects, and a busy link never closes. An intruder who has connected with a
+   * leaked secret would therefore stay after that secret was renewed, so a link ends when its secret expires.
+   *
+   * Honest peers must not notice that. While the old secret is still accepted, the node that opened a link opens
+   * another one with the new secret, and `#chooseLink` switches to it without losing a frame.
+   */
+  #checkSecrets(secretStatus: (socket: Socket) => SecretStatus): void {
+    for (const link of this.#links) {
+      const status = secretStatus(link.socket)
+      if (status === 'expired') link.abort('secret_expired')
+      if (status !== 'accepted' || link.dialed === undefined) continue
+      const peer = link.peer && this.#peers.find(link.peer.address)
+      if (peer?.link === link) peer.replaceLink()
+    }
+  }
+
   #reportRejection(address: string, reason: string): void {
     this.#traffic.rejected.add(reason)
     if (reason !== 'own_address') this.#notices.fault(address, reason)
@@ -307,6 +338,7 @@ export class TcpTransport implements Transport {
   async #close(deadlineMs: number): Promise<void> {
     const until = performance.now() + deadlineMs
     this.#notices.stop()
+    clearInterval(this.#secretCheck)
     this.#listener?.close()
     await this.#wait(until, () => ![...this.#peers].some(({ isSending }) => isSending))
     for (const peer of this.#peers) peer.drop('closed')

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
-import { createSecureContext, type SecureContextOptions, type Server } from 'node:tls'
+import { connect, createSecureContext, type SecureContextOptions, type Server } from 'node:tls'
 import { errorMessage } from '../../base/errors.ts'
 import type { SocketLayer } from './socket-layer.ts'
 import { TLS_VERSION, tlsLayer } from './tls.ts'
@@ -31,11 +31,8 @@ export async function mutualTlsLayer(files: MutualTlsFiles): Promise<MutualTls> 
   const servers = new Set<Server>()
   const layer = tlsLayer({
     serverOptions: () => ({ ...credentials, requestCert: true, rejectUnauthorized: true }),
-    clientOptions: () => ({
-      ...credentials,
-      rejectUnauthorized: true,
-      checkServerIdentity: () => undefined,
-    }),
+    connect: (options) =>
+      connect({ ...credentials, rejectUnauthorized: true, checkServerIdentity: () => undefined, ...options }),
     check: (socket) => (socket.authorized ? undefined : 'foreign_certificate'),
     onServer: (server) => servers.add(server),
   })

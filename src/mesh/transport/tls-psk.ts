@@ -1,8 +1,9 @@
 import { hkdfSync } from 'node:crypto'
-import type { TLSSocket } from 'node:tls'
+import type { Socket } from 'node:net'
+import { connect, type TLSSocket } from 'node:tls'
 import { secretCommand } from '../../base/secret-command.ts'
 import { isCluster } from '../wire/strings.ts'
-import type { Rejection, SocketLayer } from './socket-layer.ts'
+import type { SecretStatus, SocketLayer } from './socket-layer.ts'
 import { tlsLayer } from './tls.ts'
 
 const MIN_SECRET_BYTES = 16
@@ -14,11 +15,17 @@ const KEY_BYTES = 32
  */
 const CIPHERS = 'TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256'
 
-/** A secret that can be rotated without a restart. The transport reads the secret again for each connection. */
+/**
+ * A secret that can be rotated without a restart. The transport reads it for each connection, and once a second. When
+ * `current` changes, the node replaces the connections that it has opened, and loses no messages.
+ */
 export interface RenewableSecret {
   /** The secret used for outgoing connections. */
   readonly current: Uint8Array
-  /** The secrets accepted on incoming connections. Shortly after a rotation, this includes the previous secret. */
+  /**
+   * The secrets accepted on incoming connections. Shortly after a rotation, this includes the previous secret. Removing
+   * a secret closes every connection that uses it.
+   */
   readonly accepted: readonly Uint8Array[]
 }
 
@@ -38,40 +45,65 @@ export function pskLayer({ cluster, secret }: PskOptions): SocketLayer {
   }
   const keys = typeof secret === 'string' ? fixedKey(cluster, secret) : renewableKeys(cluster, secret)
   const otherClusters = new WeakSet<TLSSocket>()
+  const usedKeys = new WeakMap<Socket, PskKey>()
   // With an empty CA list, a peer is rejected if it presents a certificate instead of using the secret.
   const common = { ciphers: CIPHERS, ca: [] }
-  return tlsLayer({
+  const layer = tlsLayer({
     serverOptions: () => ({ ...common, pskIdentityHint: cluster }),
     findKey(socket, identity) {
-      const psk = keys.accepted(identity)
-      if (!psk && identity.split(' ', 1)[0] !== cluster) otherClusters.add(socket)
-      return psk
+      const key = keys.accepted(identity)
+      if (key) usedKeys.set(socket, key)
+      else if (identity.split(' ', 1)[0] !== cluster) otherClusters.add(socket)
+      return key?.psk
     },
-    clientOptions() {
+    connect(options) {
       // Read the key before the handshake starts, because an exception inside `pskCallback` cannot be caught.
       const key = keys.current()
-      return { ...common, pskCallback: () => key, checkServerIdentity: () => undefined }
+      const socket = connect({
+        ...common,
+        pskCallback: () => key,
+        checkServerIdentity: () => undefined,
+        ...options,
+      })
+      usedKeys.set(socket, key)
+      return socket
     },
-    check: checkUsedSecret,
+    // A peer has not used the secret if it presents a certificate, or if it resumes an earlier TLS session.
+    // Resuming would let it reconnect after the secret has expired.
+    check: (socket) => (usedKeys.has(socket) && !hasCertificate(socket) ? undefined : 'wrong_secret'),
     recordedRejection: (socket) => (otherClusters.has(socket) ? 'wrong_cluster' : undefined),
   })
+  if (typeof secret === 'string') return layer
+  return { ...layer, secretStatus: (socket) => statusOf(usedKeys.get(socket), secret) }
 }
 
-/** A PSK handshake has no certificate, so a peer that presented a certificate did not use the secret. */
-function checkUsedSecret(socket: TLSSocket): Rejection | undefined {
-  return Object.keys(socket.getPeerCertificate()).length === 0 ? undefined : 'wrong_secret'
+function hasCertificate(socket: TLSSocket): boolean {
+  return Object.keys(socket.getPeerCertificate()).length > 0
+}
+
+function statusOf(key: PskKey | undefined, { current, accepted }: RenewableSecret): SecretStatus {
+  if (key?.secret.equals(current)) return 'current'
+  return accepted.some((secret) => key?.secret.equals(secret)) ? 'accepted' : 'expired'
+}
+
+interface PskKey {
+  readonly psk: Buffer
+  readonly identity: string
+  /** The secret from which the key was derived. */
+  readonly secret: Buffer
 }
 
 interface PskKeys {
-  current(): { readonly psk: Buffer; readonly identity: string }
-  accepted(identity: string): Buffer | undefined
+  current(): PskKey
+  accepted(identity: string): PskKey | undefined
 }
 
-function fixedKey(cluster: string, secret: string): PskKeys {
-  const psk = deriveKey(cluster, Buffer.from(secret, 'utf8'))
+function fixedKey(cluster: string, text: string): PskKeys {
+  const secret = Buffer.from(text, 'utf8')
+  const key = { psk: deriveKey(cluster, secret), identity: cluster, secret }
   return {
-    current: () => ({ psk, identity: cluster }),
-    accepted: (identity) => (identity === cluster ? psk : undefined),
+    current: () => key,
+    accepted: (identity) => (identity === cluster ? key : undefined),
   }
 }
 
@@ -82,11 +114,12 @@ export function renewableKeys(cluster: string, secret: RenewableSecret): PskKeys
     const fingerprint = Buffer.from(
       hkdfSync('sha256', bytes, 'gamemesh-psk-mark', cluster, FINGERPRINT_BYTES),
     )
-    return { psk: deriveKey(cluster, bytes), identity: `${cluster} ${fingerprint.toString('hex')}` }
+    const identity = `${cluster} ${fingerprint.toString('hex')}`
+    return { psk: deriveKey(cluster, bytes), identity, secret: Buffer.from(bytes) }
   }
   return {
     current: () => connectionKey(secret.current),
-    accepted: (identity) => secret.accepted.map(connectionKey).find((key) => key.identity === identity)?.psk,
+    accepted: (identity) => secret.accepted.map(connectionKey).find((key) => key.identity === identity),
   }
 }
 

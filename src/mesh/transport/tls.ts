@@ -1,19 +1,13 @@
 import type { Socket } from 'node:net'
-import {
-  connect,
-  type ConnectionOptions,
-  createServer,
-  type Server,
-  type TlsOptions,
-  type TLSSocket,
-} from 'node:tls'
+import { type ConnectionOptions, createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls'
 import { errorCode, type DialTarget, discard, type Rejection, type SocketLayer } from './socket-layer.ts'
 
 interface TlsDeps {
   readonly serverOptions: () => TlsOptions
   /** Looks up the pre-shared key for a client's identity. */
   readonly findKey?: (socket: TLSSocket, identity: string) => Buffer | undefined
-  readonly clientOptions: () => ConnectionOptions
+  /** Opens a connection with these options and this node's credentials. */
+  readonly connect: (options: ConnectionOptions) => TLSSocket
   /** Checks the peer after the handshake. */
   readonly check: (socket: TLSSocket) => Rejection | undefined
   /**
@@ -74,7 +68,7 @@ function dialTls(
   onFailed: (reason: string) => void,
 ): Socket {
   let connected = false
-  const socket = connect({ ...deps.clientOptions(), ...TLS_VERSION, ...target })
+  const socket = deps.connect({ ...TLS_VERSION, ...target })
   const failed = (error: Error) => onFailed(connected ? classifyTlsError(error, socket) : errorCode(error))
   socket.once('connect', () => {
     connected = true

@@ -3,11 +3,13 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
+import { callApi } from '#support/call-api.ts'
 import { callCli } from '#support/cli.ts'
 import { InProcessCluster, ProcessCluster } from '#support/cluster.ts'
 import { startSession } from '#support/e2e/live-server.ts'
 import { itNeeding } from '#support/needs.ts'
 import { rehearseRestore } from '#support/restore-drill.ts'
+import { stealCredentials } from '#support/stolen-store.ts'
 
 const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operate/backups.md'), 'utf8')
 /** The restore commands from the documentation, and the command that finishes the restore. */
@@ -95,6 +97,23 @@ describe('gamemesh backup', () => {
       })
     },
   )
+
+  it("[ACC-2203] a restored server rejects the backup's secret from its first request", async () => {
+    await using servers = new InProcessCluster({ PLAYER_KEY: 'the secret of the login service 01' })
+    await servers.operatorToken()
+    const leaked = await stealCredentials(servers.dataDir)
+    expect((await servers.run(['finish-restore'])).status).toBe(0)
+
+    const server = await servers.addServer()
+    const region = { region: 'rogue', base_url: 'http://127.0.0.1:1' }
+    const response = await callApi(
+      server,
+      'POST /api/regions/register',
+      region,
+      leaked.issue('register', 'rogue'),
+    )
+    expect(response.status).toBe(401)
+  })
 
   it('[OPS-720] does not finish a restore on an empty store, whose servers would be unprotected', async () => {
     expect(await cluster.run(['finish-restore'])).toMatchObject({

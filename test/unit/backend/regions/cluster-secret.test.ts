@@ -51,6 +51,26 @@ describe('the cluster secret', () => {
     expect(eu.credentials.verify(main.credentials.issue('forward', 'eu'))).toBeDefined()
   })
 
+  it('[ACC-2] can be rotated twice in a row, even if only one server sees the secret between', async () => {
+    const { renew, advance, main, eu } = await twoServers()
+    const old = main.credentials.issue('operator', 'alice')
+    main.secret.start()
+    await advance(1_000)
+    eu.secret.start()
+    await advance(900)
+    await renew('three')
+    await advance(200)
+    await renew('four')
+    await advance(2_000)
+
+    for (const { credentials } of [main, eu]) expect(credentials.verify(old)).toBeUndefined()
+    for (let second = 0; second < 70; second++) {
+      expect(eu.credentials.verify(main.credentials.issue('forward', 'eu'))).toBeDefined()
+      expect(main.credentials.verify(eu.credentials.issue('register', 'eu'))).toBeDefined()
+      await advance(1_000)
+    }
+  })
+
   it('[ACC-13] signals to running servers that the cluster is protected', async () => {
     const { values, advance, eu } = await twoServers()
     eu.secret.start()
