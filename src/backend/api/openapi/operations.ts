@@ -345,7 +345,7 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
     summary: 'Register a regional server',
     description: [
       'Regional servers call this automatically. You can also register a third-party server that implements `POST /game/start`. The main server passes on its response, including extra fields, if that is a valid session for the user or a valid rejection.',
-      'Repeat the request every `interval_seconds`, on each main server. A server gets no new sessions after it misses three heartbeats, and is removed after it misses ten. A server that registers without a token is tried last, unless a start request names its region.',
+      'Repeat the request every `interval_seconds`, on each main server. A server gets no new sessions after it misses three heartbeats, and is removed after it misses ten, or when the token of its last heartbeat stops working. A server that registers without a token is tried last, unless a start request names its region.',
       'A request without a token cannot change a running Gamemesh server. It succeeds if it has that server’s region and URL, and gets 403 if it has the same region and instance but another URL.',
       'Drains and failovers never relocate sessions to a third-party server in bulk. If a region has only third-party servers, the sessions that Gamemesh stores for it fail over to other regions.',
     ].join('\n\n'),

@@ -92,7 +92,7 @@ export function regionsRouter(deps: RegionsRouterDeps, { allow, json, shedLoad }
       if (caller.kind === 'region' && caller.region !== registration.region)
         throw forbidden(`the token is valid only for region "${caller.region}"`)
       checkAddress(registration.baseUrl)
-      const server = regions.register(registration)
+      const server = regions.register(registration, 'isRevoked' in caller ? caller.isRevoked : undefined)
       warnIfUnencrypted(server, warnedUrls, context.log)
       res.json(registrationView(registration))
     })

@@ -12,6 +12,8 @@ const UNAVAILABLE_AFTER_MISSED_HEARTBEATS = 3
 const REMOVE_AFTER_MISSED_HEARTBEATS = 10
 /** The longest that a session count is expected to be delayed in transit. */
 const MAX_COUNT_DELAY_MS = 30_000
+/** Every session start lists the servers, and checking the token of one registration costs an HMAC. */
+const REVOCATION_CHECK_INTERVAL_MS = 100
 
 interface Entry {
   readonly descriptor: ServerDescriptor
@@ -27,6 +29,8 @@ interface Entry {
   readonly seenAtWallMs: number
   /** When the current session count was first received, on the monotonic clock. */
   readonly countedAtMs: number
+  /** Present if the descriptor comes from a registration with a token. Returns true once that token is invalid. */
+  readonly isRevoked?: (() => boolean) | undefined
 }
 
 /**
@@ -35,6 +39,9 @@ interface Entry {
  *
  * Availability is computed on demand with the monotonic clock, so it needs no timer and is not affected by changes to
  * the wall clock.
+ *
+ * A registration lasts only as long as its token. Someone with a leaked token can register their own URL for `eu` with
+ * an interval of an hour, and would otherwise keep receiving players long after the token was revoked.
  */
 export class KnownServers {
   readonly #runtime: Runtime
@@ -42,7 +49,9 @@ export class KnownServers {
   readonly #entries = new Map<string, Entry>()
   /** The sorted keys, cached until an entry is added or removed. */
   #sortedKeys: readonly string[] | undefined
-  #unhealthyKeys = new Set<string>()
+  /** What each server has published in its lease, by key. */
+  #leased = new Map<string, ServerDescriptor>()
+  #nextRevocationCheckMs = -Infinity
   /** The regions that an operator has drained. Their servers get no new sessions. */
   drainedRegions: readonly string[] = []
 
@@ -53,7 +62,7 @@ export class KnownServers {
   }
 
   /** Records a registration or a heartbeat. Both have the same format, and both replace the server's descriptor. */
-  register(registration: RegionRegistration): RegionInstance {
+  register(registration: RegionRegistration, isRevoked?: () => boolean): RegionInstance {
     const descriptor: ServerDescriptor = { ...registration, role: 'regional' }
     const { region, instance, baseUrl, isAuthenticated } = descriptor
     if (this.#reservedRegions.includes(region)) {
@@ -100,7 +109,7 @@ export class KnownServers {
     const entry = this.#putEntry(
       problem ? { ...descriptor, problem } : descriptor,
       knownEntry?.state === 'member' ? 'member' : 'registered',
-      knownEntry?.node,
+      { ...knownEntry, isRevoked },
     )
     return this.#toInstance(entry)
   }
@@ -113,36 +122,37 @@ export class KnownServers {
       const hasMoved = isSameInstance(other.descriptor, descriptor) && !this.#isAvailable(other)
       if (other.node === node || (hasMoved && !this.#entries.has(key))) this.#removeEntry(otherKey)
     }
-    if (this.#entries.has(key) || this.#makeRoom()) this.#putEntry(descriptor, 'member', node)
+    if (this.#entries.has(key) || this.#makeRoom()) this.#putEntry(descriptor, 'member', { node })
   }
 
   /** A server outside the mesh can report its problem only in its lease. */
   recordLeases(leases: readonly ServerLease[]): void {
-    this.#unhealthyKeys = new Set(
-      leases.flatMap(({ descriptor }) => (descriptor.problem ? serverKey(descriptor) : [])),
-    )
+    this.#leased = new Map(leases.map(({ descriptor }) => [serverKey(descriptor), descriptor]))
+    this.#undoRevokedRegistrations()
   }
 
   /** Called when the mesh declares a node dead. The node's server gets no new sessions until it registers again. */
   markLost(node: string): void {
     const entry = this.#findByNode(node)
-    if (entry?.state === 'member') this.#putEntry(entry.descriptor, 'lost', node)
+    if (entry?.state === 'member') this.#putEntry(entry.descriptor, 'lost', entry)
   }
 
   /** Records that a node left the mesh, which means that its server is shutting down. */
   markLeft(node: string): void {
     const entry = this.#findByNode(node)
-    if (entry?.state === 'member') this.#putEntry({ ...entry.descriptor, draining: true }, 'registered', node)
+    if (entry?.state === 'member')
+      this.#putEntry({ ...entry.descriptor, draining: true }, 'registered', entry)
   }
 
   /** Called when this server's own mesh node stops. From then on, availability depends only on heartbeats. */
   markMeshStopped(): void {
-    for (const { descriptor, state, node } of this.#entries.values())
-      if (state === 'member') this.#putEntry(descriptor, 'registered', node)
+    for (const entry of this.#entries.values())
+      if (entry.state === 'member') this.#putEntry(entry.descriptor, 'registered', entry)
   }
 
   /** Lists the regional servers sorted by region, instance and address, so that every server sees the same order. */
   list(): RegionInstance[] {
+    this.#undoRevokedRegistrations()
     this.#removeExpired()
     this.#sortedKeys ??= [...this.#entries.keys()].sort()
     const instances: RegionInstance[] = []
@@ -174,7 +184,11 @@ export class KnownServers {
     return entry.state === 'lost' ? entry.seenAtMs > lostAfterMs : !this.#isAvailable(entry)
   }
 
-  #putEntry(reportedDescriptor: ServerDescriptor, state: Entry['state'], node: string | undefined): Entry {
+  #putEntry(
+    reportedDescriptor: ServerDescriptor,
+    state: Entry['state'],
+    { node, isRevoked }: Pick<Entry, 'node' | 'isRevoked'>,
+  ): Entry {
     const key = serverKey(reportedDescriptor)
     const knownEntry = this.#entries.get(key)
     const counted = this.#findNewestCount(reportedDescriptor) ?? knownEntry
@@ -189,6 +203,7 @@ export class KnownServers {
       seenAtMs: nowMs,
       seenAtWallMs: this.#runtime.wallNowMs(),
       countedAtMs: isRepeated && counted ? counted.countedAtMs : nowMs,
+      isRevoked,
     }
     if (!knownEntry) this.#sortedKeys = undefined
     this.#entries.set(key, entry)
@@ -244,7 +259,7 @@ export class KnownServers {
   #isAvailable({ state, seenAtMs, descriptor }: Entry): boolean {
     if (descriptor.problem) return false
     if (state !== 'registered') return state === 'member'
-    if (this.#unhealthyKeys.has(serverKey(descriptor))) return false
+    if (this.#leased.get(serverKey(descriptor))?.problem) return false
     return (
       this.#runtime.monotonicNowMs() - seenAtMs < UNAVAILABLE_AFTER_MISSED_HEARTBEATS * descriptor.intervalMs
     )
@@ -258,6 +273,31 @@ export class KnownServers {
       liveness: this.#isAvailable(entry) ? 'available' : 'unavailable',
       lastSeenAtMs: entry.state === 'member' ? this.#runtime.wallNowMs() : entry.seenAtWallMs,
       countedAtMs: entry.countedAtMs,
+    }
+  }
+
+  /**
+   * Removes the registrations whose token is no longer valid. If the server has a lease, the lease's descriptor
+   * replaces the registration instead. An honest server therefore stays listed if its last heartbeat was signed with a
+   * secret that has expired, or if an attacker has overwritten its registration.
+   */
+  #undoRevokedRegistrations(): void {
+    const nowMs = this.#runtime.monotonicNowMs()
+    if (nowMs < this.#nextRevocationCheckMs) return
+    this.#nextRevocationCheckMs = nowMs + REVOCATION_CHECK_INTERVAL_MS
+
+    for (const [key, entry] of this.#entries) {
+      if (!entry.isRevoked?.()) continue
+      const leased = this.#leased.get(key)
+      if (!leased) {
+        this.#removeEntry(key)
+        continue
+      }
+      // Only the mesh may set an entry's problem, because only the mesh clears it.
+      const { problem: _leasedProblem, ...published } = leased
+      const { problem } = entry.descriptor
+      const descriptor = problem ? { ...published, problem } : published
+      this.#entries.set(key, { ...entry, descriptor, isRevoked: undefined })
     }
   }
 

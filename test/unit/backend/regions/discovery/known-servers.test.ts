@@ -232,3 +232,86 @@ describe('the list of known servers', () => {
     expect(servers.list()).toEqual([])
   })
 })
+
+describe('a registration whose token stops working', () => {
+  const HOUR_MS = 3_600_000
+  const FORGED = { playerUrl: 'https://attacker.example', intervalMs: HOUR_MS }
+
+  function withToken() {
+    const { servers, advance } = newServers()
+    let isRevoked = false
+    return {
+      servers,
+      register: (...args: Parameters<typeof registration>) =>
+        servers.register(registration(...args), () => isRevoked),
+      recordLease: (leased: ServerDescriptor) =>
+        servers.recordLeases([{ name: 'node', descriptor: leased, meshAddress: 'node:1', renewedAt: 0 }]),
+      revoke: async () => {
+        isRevoked = true
+        await advance(100)
+      },
+    }
+  }
+
+  it('[ACC-2202] is removed, even if the region has a real server', async () => {
+    const { servers, register, recordLease, revoke } = withToken()
+    servers.updateMember('node', descriptor('eu'))
+    recordLease(descriptor('eu'))
+    for (const region of ['eu', 'rogue']) register(region, { ...FORGED, baseUrl: 'http://attacker' })
+    expect(servers.list()).toHaveLength(3)
+
+    await revoke()
+    expect(servers.list()).toMatchObject([{ baseUrl: 'http://eu:8081', liveness: 'available' }])
+  })
+
+  it('[ACC-2202] stops keeping its region in use, even if nobody lists the servers', async () => {
+    const { servers, register, revoke } = withToken()
+    register('rogue', FORGED)
+    await revoke()
+    servers.recordLeases([])
+    expect(servers.hasAvailable('rogue', false)).toBe(false)
+  })
+
+  it('[ACC-2202] stays if a later heartbeat had a valid token', async () => {
+    const { servers, register, revoke } = withToken()
+    register('asia')
+    servers.register(registration('asia'), () => false)
+    await revoke()
+    expect(servers.list()).toHaveLength(1)
+  })
+
+  it.each(['in the mesh', 'outside the mesh'])(
+    '[ACC-2202] is replaced by the lease of a real server %s',
+    async (where) => {
+      const { servers, register, recordLease, revoke } = withToken()
+      const real = descriptor('eu', { playerUrl: 'https://eu.example' })
+      if (where === 'in the mesh') servers.updateMember('node', real)
+      recordLease(real)
+      register('eu', { ...FORGED, draining: true })
+
+      await revoke()
+      expect(servers.list()).toMatchObject([{ ...real, liveness: 'available' }])
+    },
+  )
+
+  it.each(['markLost', 'markLeft', 'markMeshStopped'] as const)(
+    '[ACC-2202] does not survive %s',
+    async (change) => {
+      const { servers, register, revoke } = withToken()
+      servers.updateMember('node', descriptor('eu'))
+      register('eu', FORGED)
+      servers[change]('node')
+      await revoke()
+      expect(servers.list()).toEqual([])
+    },
+  )
+
+  it('[ACC-2202] does not take a problem from a lease after the mesh has cleared it', async () => {
+    const { servers, register, recordLease, revoke } = withToken()
+    recordLease({ ...descriptor('eu'), problem: 'store' })
+    servers.updateMember('node', descriptor('eu'))
+    register('eu')
+    await revoke()
+    expect(servers.list().map(({ liveness }) => liveness)).toEqual(['available'])
+  })
+})
