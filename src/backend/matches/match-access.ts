@@ -9,8 +9,8 @@ export type Actor =
   /** A caller without a token, which is allowed only when authentication is off. */
   | { readonly kind: 'anonymous' }
   /**
-   * A caller with the `game-server` role. This caller cannot write to a match, because writes need the server token of
-   * the match's current epoch.
+   * A caller with the `game-server` role. It cannot write a state or a result, which needs the server token of the
+   * match's current epoch. It can still decide any match, because it can remove members and force failovers.
    */
   | { readonly kind: 'game-server' }
   /** The game server that hosts the match. It authenticates with the `server_token` from the allocation request. */
