@@ -173,8 +173,10 @@ export const secretRenewal: Scenario = async (directory) => {
     arena.servers.map((server) => sumMetric(server, /session_relocations_total/)),
   )
   const disconnectedCount = disconnected.size
+  const experience = summarize(await arena.finish())
   return titled('The cluster secret is renewed', [
-    ...checkExperience(summarize(await arena.finish())),
+    ...checkExperience(experience),
+    report(OVERCHARGE, experience.maxOverchargeMs / 1_000, ' s'),
     atLeast(
       'servers that switched to the new secret',
       countLogs('cluster secret renewed'),

@@ -162,8 +162,8 @@ export class ClusterSecret {
       this.isProtected = await isProtected(this.#values)
       if (stored === undefined || stored === encodeSecret(this.#current))
         return await this.#deleteExpiredRenewal()
-      // After two quick renewals, only some servers have seen the secret between them. All of them take the previous
-      // secret from the record, so that they still accept each other's credentials and links.
+      // After two quick renewals, only some servers have seen the middle secret. Every server takes the previous
+      // secret from the record, so that the servers agree on which secrets are valid.
       const renewal = parseRenewal(await this.#values.read(RENEWAL_NAME), stored)
       this.#keepPrevious(renewal ? decodeSecret(renewal.previous) : this.#current, 0, ACCEPT_PREVIOUS_MS)
       this.#current = decodeSecret(stored)

@@ -68,8 +68,8 @@ export function pskLayer({ cluster, secret }: PskOptions): SocketLayer {
       usedKeys.set(socket, key)
       return socket
     },
-    // A peer has not used the secret if it presents a certificate, or if it resumes an earlier TLS session.
-    // Resuming would let it reconnect after the secret has expired.
+    // Reject a peer that presents a certificate or resumes an earlier TLS session. Neither shows that it has a secret
+    // that is still valid.
     check: (socket) => (usedKeys.has(socket) && !hasCertificate(socket) ? undefined : 'wrong_secret'),
     recordedRejection: (socket) => (otherClusters.has(socket) ? 'wrong_cluster' : undefined),
   })

@@ -12,7 +12,7 @@ const UNAVAILABLE_AFTER_MISSED_HEARTBEATS = 3
 const REMOVE_AFTER_MISSED_HEARTBEATS = 10
 /** The longest that a session count is expected to be delayed in transit. */
 const MAX_COUNT_DELAY_MS = 30_000
-/** Every session start lists the servers, and checking the token of one registration costs an HMAC. */
+/** Registrations' tokens are checked at most this often, because each costs an HMAC and every start lists them. */
 const REVOCATION_CHECK_INTERVAL_MS = 100
 
 interface Entry {
@@ -49,8 +49,8 @@ export class KnownServers {
   readonly #entries = new Map<string, Entry>()
   /** The sorted keys, cached until an entry is added or removed. */
   #sortedKeys: readonly string[] | undefined
-  /** What each server has published in its lease, by key. */
-  #leased = new Map<string, ServerDescriptor>()
+  /** What each server has published in its lease, by `serverKey`. */
+  #leasedDescriptors = new Map<string, ServerDescriptor>()
   #nextRevocationCheckMs = -Infinity
   /** The regions that an operator has drained. Their servers get no new sessions. */
   drainedRegions: readonly string[] = []
@@ -127,7 +127,7 @@ export class KnownServers {
 
   /** A server outside the mesh can report its problem only in its lease. */
   recordLeases(leases: readonly ServerLease[]): void {
-    this.#leased = new Map(leases.map(({ descriptor }) => [serverKey(descriptor), descriptor]))
+    this.#leasedDescriptors = new Map(leases.map(({ descriptor }) => [serverKey(descriptor), descriptor]))
     this.#undoRevokedRegistrations()
   }
 
@@ -144,10 +144,14 @@ export class KnownServers {
       this.#putEntry({ ...entry.descriptor, draining: true }, 'registered', entry)
   }
 
-  /** Called when this server's own mesh node stops. From then on, availability depends only on heartbeats. */
+  /**
+   * Called when this server's own mesh node stops. From then on, availability depends only on heartbeats. The mesh can
+   * no longer evict an intruder, so what it has reported is treated like a revoked registration.
+   */
   markMeshStopped(): void {
     for (const entry of this.#entries.values())
-      if (entry.state === 'member') this.#putEntry(entry.descriptor, 'registered', entry)
+      if (entry.state === 'member')
+        this.#putEntry(entry.descriptor, 'registered', { ...entry, isRevoked: () => true })
   }
 
   /** Lists the regional servers sorted by region, instance and address, so that every server sees the same order. */
@@ -259,7 +263,7 @@ export class KnownServers {
   #isAvailable({ state, seenAtMs, descriptor }: Entry): boolean {
     if (descriptor.problem) return false
     if (state !== 'registered') return state === 'member'
-    if (this.#leased.get(serverKey(descriptor))?.problem) return false
+    if (this.#leasedDescriptors.get(serverKey(descriptor))?.problem) return false
     return (
       this.#runtime.monotonicNowMs() - seenAtMs < UNAVAILABLE_AFTER_MISSED_HEARTBEATS * descriptor.intervalMs
     )
@@ -288,7 +292,7 @@ export class KnownServers {
 
     for (const [key, entry] of this.#entries) {
       if (!entry.isRevoked?.()) continue
-      const leased = this.#leased.get(key)
+      const leased = this.#leasedDescriptors.get(key)
       if (!leased) {
         this.#removeEntry(key)
         continue

@@ -1,8 +1,10 @@
 import { once } from 'node:events'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { WebSocket } from 'ws'
+import { callApi } from '#support/call-api.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { FeedClient, startSession } from '#support/e2e/live-server.ts'
+import { eventually } from '#support/eventually.ts'
 
 const PLAYER_KEY = 'the secret of the login service 01'
 
@@ -23,6 +25,17 @@ export function testRevocation(storeVariables: () => Record<string, string>): vo
     expect(result).toMatchObject({ status: 0, stderr: '' })
     return result.stdout.trim()
   }
+
+  it('[ACC-2202] a revocation removes the regions that the token has registered', async () => {
+    const main = await cluster.addServer()
+    const region = { region: 'rogue', base_url: 'http://127.0.0.1:1', interval_seconds: 3_600 }
+    const listRegions = async () => (await callApi(main, 'GET /game/regions')).body.regions
+    await callApi(main, 'POST /api/regions/register', region, await token('leaked'))
+    expect(await listRegions()).toEqual([{ region: 'rogue' }])
+
+    await token('--revoke', 'leaked')
+    await eventually('the region is removed', async () => (await listRegions()).length === 0)
+  })
 
   it('[ACC-30, ACC-32] a revocation reaches both servers and closes their sockets', async () => {
     const { url: main } = await cluster.addServer()

@@ -99,7 +99,7 @@ async function startStudio() {
     expect(stolenCredentials).toHaveLength(count)
   }
 
-  async function restart(settings: Settings): Promise<void> {
+  async function restart(settings: Settings = {}): Promise<void> {
     for (const server of [main, eu]) {
       await server.stop()
       await cluster.addServer({ ...server.env, ...settings })
@@ -140,8 +140,9 @@ async function failOver({ gamemesh, waitForEpoch }: Studio, matchId: string): Pr
   return teams.flat().map(({ join_token: joinToken }) => joinToken)
 }
 
-async function readJoinToken(server: Address, token: string): Promise<string | undefined> {
-  return (await callApi(server, 'GET /game/players/ann/ticket', undefined, token)).body.match?.join_token
+async function readJoinToken(server: Address, token: string, userId = 'ann'): Promise<string | undefined> {
+  return (await callApi(server, `GET /game/players/${userId}/ticket`, undefined, token)).body.match
+    ?.join_token
 }
 
 it('[ACC-2204] a leaked read-only token reads nothing after its revocation', async () => {
@@ -270,7 +271,9 @@ describe('a leaked backup', () => {
       expect(await status(main, `POST /game/matches/${matchId}/heartbeat`, undefined, forged)).toBeLessThan(
         300,
       )
-      const { match_id: laterId, server_token: laterToken } = await studio.startMatch('cat', 'dan')
+      const { match_id: laterId } = await studio.startMatch('cat', 'dan')
+      const stolenJoinToken = await readJoinToken(main, operator, 'cat')
+      expect(stolenJoinToken).toBeDefined()
 
       await gamemesh('secret', '--renew')
       const waiting = sleep(BETWEEN_RENEWALS_MS)
@@ -281,7 +284,9 @@ describe('a leaked backup', () => {
       await waiting
       await studio.expectOnlyRealRegions()
       expect((await startSession(eu, newest)).status).toBe(201)
+      await studio.restart()
       await runShell(cluster, END_MATCHES)
+      expect(await failOver(studio, laterId)).not.toContain(stolenJoinToken)
       await gamemesh('secret', '--renew')
 
       await eventually('the credential expires', async () => (await startSession(eu, newest)).status === 401)
@@ -298,9 +303,6 @@ describe('a leaked backup', () => {
       await callApi(main, `POST /game/matches/${matchId}/end`, { result: 'forged' }, forged)
       const { body: ended } = await callApi(main, `GET /game/matches/${matchId}`, undefined, token)
       expect(ended).toMatchObject({ status: 'ended', result: null })
-      expect(
-        (await callApi(main, `GET /game/matches/${laterId}`, undefined, laterToken)).body.end_reason,
-      ).toBeUndefined()
     },
   )
 })

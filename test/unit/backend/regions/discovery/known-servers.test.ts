@@ -175,8 +175,11 @@ describe('the list of known servers', () => {
   it('[REG-3] relies only on heartbeats once the local server has left the mesh', async () => {
     const { servers, advance } = newServers()
     servers.updateMember('eu:1', descriptor('eu'))
+    servers.recordLeases([{ name: 'eu:1', descriptor: descriptor('eu'), meshAddress: 'eu:1', renewedAt: 0 }])
     servers.markMeshStopped()
-    await advance(3 * INTERVAL_MS)
+    await advance(INTERVAL_MS)
+    expect(servers.list()[0]?.liveness).toBe('available')
+    await advance(2 * INTERVAL_MS)
     expect(servers.list()[0]?.liveness).toBe('unavailable')
   })
 
@@ -305,6 +308,23 @@ describe('a registration whose token stops working', () => {
       expect(servers.list()).toEqual([])
     },
   )
+
+  it("[ACC-2200] is also how an intruder's descriptor is treated after the mesh has stopped", async () => {
+    const { servers, advance } = newServers()
+    servers.updateMember('intruder', descriptor('rogue', FORGED))
+    servers.markMeshStopped()
+    await advance(100)
+    expect(servers.list()).toEqual([])
+  })
+
+  it('[ACC-2202] keeps a problem that the mesh has reported since the lease was read', async () => {
+    const { servers, register, recordLease, revoke } = withToken()
+    recordLease(descriptor('eu'))
+    servers.updateMember('node', { ...descriptor('eu'), problem: 'store' })
+    register('eu')
+    await revoke()
+    expect(servers.list()).toMatchObject([{ liveness: 'unavailable' }])
+  })
 
   it('[ACC-2202] does not take a problem from a lease after the mesh has cleared it', async () => {
     const { servers, register, recordLease, revoke } = withToken()
