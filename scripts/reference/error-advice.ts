@@ -143,7 +143,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Create or join another lobby.',
   ],
   settings_changed: [
-    "The host changed the settings before this player's `ready` arrived.",
+    "The settings changed before this player's `ready` arrived.",
     'Show the new settings, and let the player confirm again.',
   ],
   not_enough_players: [

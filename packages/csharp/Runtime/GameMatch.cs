@@ -216,7 +216,7 @@ namespace Gamemesh
         /// <summary>Everyone in <see cref="Teams"/>, with their profiles.</summary>
         public IReadOnlyList<MatchPlayer> Players => _lobby.ToPlayers(Teams);
 
-        /// <summary>What the lobby's host chose, or null. It can be any JSON value.</summary>
+        /// <summary>The lobby's settings, or null. They can be any JSON value.</summary>
         public string? SettingsJson => _lobby.SettingsJson;
 
         /// <summary>The user IDs of the members who left after the start.</summary>

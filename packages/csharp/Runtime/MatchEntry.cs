@@ -41,7 +41,7 @@ namespace Gamemesh
         /// <summary>The user IDs of the members who left after the start.</summary>
         public IReadOnlyList<string> Left => Snapshot.Left;
 
-        /// <summary>What the lobby's host chose, or null.</summary>
+        /// <summary>The lobby's settings, or null.</summary>
         public string? SettingsJson => Snapshot.Lobby.SettingsJson;
 
         /// <summary>The code with which friends join a private match.</summary>

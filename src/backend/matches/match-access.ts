@@ -57,8 +57,13 @@ export function checkStarted(match: Match): void {
 /** Throws unless the actor is an operator or the player who hosts the private match. */
 export function checkHost(match: Match, actor: Actor): void {
   const isHost = actor.kind === 'player' && actor.userId === findHost(match)?.userId
-  if (!isHost && !(actor.kind === 'operator' && match.lobby))
-    throw new MatchRejectedError('forbidden', 'Only the host of a lobby can do this.')
+  if (isHost || (actor.kind === 'operator' && match.lobby)) return
+  throw new MatchRejectedError(
+    'forbidden',
+    match.lobby?.isHostless
+      ? 'This lobby has no host, so only an operator can do this.'
+      : 'Only the host of a lobby can do this.',
+  )
 }
 
 /** Fences game servers: only the current epoch's server can write, and only while that epoch is running. */

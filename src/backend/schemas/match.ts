@@ -57,7 +57,7 @@ export const matchResponse = z
     version: z.int().meta({ description: 'Increases with every change to the match.' }),
     status: z.enum(['lobby', 'placing', 'running', 'ended', 'void']).meta({
       description:
-        '`lobby`: the host has not started the match. `placing`: the match is waiting for a game server. `void`: the match never started, so players cannot see it.',
+        '`lobby`: the match has not been started yet. `placing`: the match is waiting for a game server. `void`: the match never started, so players cannot see it.',
     }),
     queue: z.string(),
     region: z.string().meta({ example: 'eu' }),

@@ -291,7 +291,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     operationId: 'updateLobby',
     summary: 'Change a member’s readiness or profile, or a lobby’s settings',
     description:
-      'An omitted field stays as it is, and a rejected request changes nothing. Safe to retry. A request with a `user_id` has only that member’s permissions. To change the settings as an operator, send only `settings`.',
+      'An omitted field stays as it is, and a rejected request changes nothing. Safe to retry. A request with a `user_id` has only that member’s permissions. To change the settings as an operator, send `settings` without `user_id` or any other field.',
     requestBody: jsonBody(lobbyRequest),
     responses: {
       ...MATCH_RESPONSES,

@@ -65,7 +65,6 @@ const lobby = z.object({
     .optional(),
   expiresAtMs: time,
   admitsStrangers: z.boolean(),
-  isHostless: z.literal(true).optional(),
 })
 
 const logEntry = z.object({

@@ -94,7 +94,7 @@ export interface RulesContext {
   readonly players: readonly RulesPlayer[]
   /** The name of the match's queue. Use it to serve several game modes from one module. */
   readonly queue: string
-  /** What the lobby's host chose, or `null`. It can be any JSON value, so validate it at the `start`. */
+  /** The lobby's settings, or `null`. They can be any JSON value, so validate them at the `start`. */
   readonly settings: unknown
   /**
    * In a rematch, the last `summary` of the previous match. Otherwise `null`.

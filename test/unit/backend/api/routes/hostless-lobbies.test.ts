@@ -154,7 +154,8 @@ describe('the settings from an operator', () => {
     for (const token of [READER, GAME_SERVER])
       await send(token, `PUT ${path}/lobby`, { settings: 'blitz' }).expect(403)
     await send(OPERATOR, `PUT ${path}/lobby`, { settings: 'blitz', user_id: 'alice' }).expect(403)
-    await send(OPERATOR, `PUT ${path}/lobby`, { settings: 'blitz', ready: true }).expect(400, /user_id/)
+    for (const field of [{ ready: true }, { profile: 'Ann' }, { version: 1 }])
+      await send(OPERATOR, `PUT ${path}/lobby`, { settings: 'blitz', ...field }).expect(400, /user_id/)
     expect((await read()).settings).toBeNull()
   })
 
@@ -177,6 +178,8 @@ it('[LOBBY-2710] the guide’s tournament recipe gives no player control of the 
   const sections = readFileSync(GUIDE, 'utf8').split(/^## /m)
   const recipe = sections.find((section) => section.startsWith('Create a match from your backend')) ?? ''
   const { cup } = JSON.parse(/^```json\n(.*?)^```/ms.exec(recipe)?.[1] ?? '')
+  // With shared state, a player could end the match with any result.
+  expect(cup).toHaveProperty('rules')
   const queues = testQueues({ name: 'cup', ticketsBy: cup.tickets_by, allowsLobbies: cup.lobbies })
   const { send } = startServer({ queues })
 
