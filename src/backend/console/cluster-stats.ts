@@ -11,6 +11,7 @@ import type { SessionSample } from './session-sample.ts'
 import {
   AUDIT_SAMPLE_SIZE,
   type ClusterAudit,
+  type ConsoleServer,
   type History,
   type MatchStats,
   type RegionPlayers,
@@ -70,6 +71,8 @@ export interface ServerReport extends MatchStats {
 export interface ClusterStatsDeps {
   readonly region: string
   readonly mesh: Pick<Mesh, 'members' | 'queryReports'>
+  /** Returns the servers with the statuses that the console shows. */
+  readonly servers: () => readonly Pick<ConsoleServer, 'name' | 'status'>[]
   readonly traffic: TrafficRecorder
   readonly store: Pick<StoreMonitor, 'health' | 'refresh'>
   readonly sample: SessionSample
@@ -149,12 +152,10 @@ export class ClusterStats {
     ))
   }
 
-  /** Returns the store's health according to each server that has a recent report. */
+  /** Returns the store's health according to each server that has a current report. */
   storeHealth(): ServerStoreHealth[] {
-    return this.reports()
-      .flatMap(({ name, ageMs, report: { region, store } }) =>
-        store && ageMs <= MAX_HEALTH_AGE_MS ? [{ name, region, ...store }] : [],
-      )
+    return this.#currentReports()
+      .flatMap(({ name, report: { region, store } }) => (store ? [{ name, region, ...store }] : []))
       .sort((a, b) => (`${a.region} ${a.name}` < `${b.region} ${b.name}` ? -1 : 1))
   }
 
@@ -183,17 +184,28 @@ export class ClusterStats {
   }
 
   matchStats(): MatchStats {
-    const recent = this.reports().filter(({ ageMs }) => ageMs <= MAX_HEALTH_AGE_MS)
-    const counts = recent.flatMap(({ report }) => report.matchesInPlay ?? [])
+    const current = this.#currentReports()
+    const counts = current.flatMap(({ report }) => report.matchesInPlay ?? [])
     return {
       matchesInPlay: counts.length === 0 ? undefined : counts.reduce((a, b) => a + b),
-      hasRulesFailures: recent.some(({ report }) => report.hasRulesFailures),
+      hasRulesFailures: current.some(({ report }) => report.hasRulesFailures),
     }
   }
 
   audit(): ClusterAudit {
     const servers = this.reports().filter(({ ageMs }) => ageMs <= MAX_HEALTH_AGE_MS).length
     return { checked: 0, lost: [], ...this.#deps.audit?.report(), servers }
+  }
+
+  /**
+   * Leaves out a server that has stopped responding, even if its last report is recent. Its players have already
+   * moved, so their matches would count twice.
+   */
+  #currentReports() {
+    const alive = new Set(
+      this.#deps.servers().flatMap(({ name, status }) => (status === 'alive' ? name : [])),
+    )
+    return this.reports().filter(({ name, ageMs }) => alive.has(name) && ageMs <= MAX_HEALTH_AGE_MS)
   }
 
   #tick(isWatched: boolean): void {

@@ -43,11 +43,13 @@ export function composeConsole(
   const traffic = new TrafficRecorder(runtime)
   const sample = new SessionSample(runtime)
   const audit = auditStore && new SessionAudit({ store: auditStore, runtime, log })
+  const observer = new ClusterObserver({ servers, mesh: discovery, client, regionHealth, store, runtime })
   const stats =
     storeInfo &&
     new ClusterStats({
       region: config.region,
       mesh: discovery,
+      servers: () => observer.servers(),
       traffic,
       sample,
       audit,
@@ -61,7 +63,6 @@ export function composeConsole(
       reportDiscard,
       runtime,
     })
-  const observer = new ClusterObserver({ servers, mesh: discovery, client, regionHealth, store, runtime })
   const queues = [...matchmaking.queues.keys()]
   const login = identify && (config.allowsGuests ? 'guests' : 'tokens')
   const feeds = new ConsoleFeeds({

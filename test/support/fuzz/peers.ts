@@ -396,6 +396,7 @@ const targets: Record<string, Target<Main>> = {
     const member = { name: 'peer', address: PEER, status: 'alive', isSelf: false } as const
     const reportDiscard = jest.fn()
     const stats = new ClusterStats({
+      servers: () => [{ name: 'peer', status: 'alive' }],
       sample: new SessionSample(runtime),
       region: 'main',
       mesh: {

@@ -29,6 +29,11 @@ function createCluster() {
       silent: [],
     }),
   }
+  const suspects = new Set<string>()
+  const servers = () =>
+    mesh
+      .members()
+      .map(({ name, status }) => ({ name, status: suspects.has(name) ? ('suspect' as const) : status }))
   const stored = new Map<string, Session>()
   const sessions = { find: async (id: string) => stored.get(id), wasDeleted: async () => false }
   function addServer(region: string, name = region) {
@@ -63,11 +68,12 @@ function createCluster() {
       audit: new SessionAudit({ store: sessions, runtime, log: silentLogger }),
       region,
       mesh,
+      servers,
       traffic,
       store: new StoreMonitor({ check }, { kind: 'embedded' }, state, runtime),
       activeSessions: () => state.activeSessions,
       connectedPlayers: () => state.connectedPlayers,
-      matchStats: () => ({}),
+      matchStats: () => ({ matchesInPlay: 1 }),
       reportDiscard: () => {},
       runtime,
     })
@@ -77,7 +83,7 @@ function createCluster() {
       stats.history().regions.find((one) => one.region === of)?.[metric] ?? []
     return { state, traffic, stats, series, start }
   }
-  return { runtime, advance, responders, stored, addServer }
+  return { runtime, advance, responders, suspects, stored, addServer }
 }
 
 const nonZero = (values: readonly (number | null)[]) => values.filter(Boolean)
@@ -248,6 +254,19 @@ describe('the store health', () => {
     responders.delete('eu')
     await advance(5_000)
     expect(latencies()).toEqual([['main', 3]])
+  })
+
+  it('[CON-52, CON-62] leaves out an unavailable server at once, and so does the count of matches', async () => {
+    const { addServer, advance, suspects } = createCluster()
+    const main = addServer('main')
+    addServer('eu')
+    main.state.isWatched = true
+    await advance(3_000)
+    expect(main.stats.matchStats().matchesInPlay).toBe(2)
+
+    suspects.add('eu')
+    expect(main.stats.storeHealth()).toMatchObject([{ region: 'main' }])
+    expect(main.stats.matchStats().matchesInPlay).toBe(1)
   })
 
   it('[LOAD-6] includes which servers find the store overloaded', async () => {
