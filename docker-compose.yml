@@ -62,7 +62,6 @@ services:
     environment:
       CASSANDRA_CLUSTER_NAME: gamemesh
       MAX_HEAP_SIZE: 1G
-      HEAP_NEWSIZE: 256M
       # Paxos v2 saves round trips. Group commit syncs each write before it is acknowledged, instead of every 10 s.
       # Keep the default paxos_state_purging. A single node skips repairs, so `repaired` would never purge anything.
       JVM_EXTRA_OPTS: >-

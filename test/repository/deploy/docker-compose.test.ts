@@ -160,7 +160,9 @@ describe('the Compose stack', () => {
   })
 
   it('caps the heap and keeps the data in a named volume', () => {
-    expect(cassandra.environment).toMatchObject({ MAX_HEAP_SIZE: '1G', HEAP_NEWSIZE: '256M' })
+    expect(cassandra.environment).toMatchObject({ MAX_HEAP_SIZE: '1G' })
+    // Cassandra 5.0 ignores this variable, and prints a warning about it.
+    expect(cassandra.environment).not.toHaveProperty('HEAP_NEWSIZE')
     expect(cassandra.volumes).toContain('cassandra-data:/var/lib/cassandra')
   })
 
