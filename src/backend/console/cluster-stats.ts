@@ -193,7 +193,7 @@ export class ClusterStats {
   }
 
   audit(): ClusterAudit {
-    const servers = this.reports().filter(({ ageMs }) => ageMs <= MAX_HEALTH_AGE_MS).length
+    const servers = this.#currentReports().length
     return { checked: 0, lost: [], ...this.#deps.audit?.report(), servers }
   }
 

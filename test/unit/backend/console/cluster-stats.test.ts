@@ -267,6 +267,7 @@ describe('the store health', () => {
     suspects.add('eu')
     expect(main.stats.storeHealth()).toMatchObject([{ region: 'main' }])
     expect(main.stats.matchStats().matchesInPlay).toBe(1)
+    expect(main.stats.audit().servers).toBe(1)
   })
 
   it('[LOAD-6] includes which servers find the store overloaded', async () => {
