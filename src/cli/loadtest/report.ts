@@ -114,7 +114,7 @@ export function findBottleneck(step: Measurement, slowMs: number): string | unde
 
 export function describeError(error: unknown): string {
   if (Object(error).code !== 'unauthorized') return errorMessage(error)
-  return `${errorMessage(error).replace(/\.$/, '')}. Set PLAYER_KEY to the servers' key, or pass --tokens.`
+  return `${errorMessage(error).replace(/\.$/, '')}. Set PLAYER_KEY and PLAYER_AUDIENCE to the servers' values, or pass --tokens.`
 }
 
 export function formatReport({ steps, capacity, bottleneck, errors, moves, ...times }: Report): string {

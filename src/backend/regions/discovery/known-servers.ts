@@ -12,7 +12,7 @@ const UNAVAILABLE_AFTER_MISSED_HEARTBEATS = 3
 const REMOVE_AFTER_MISSED_HEARTBEATS = 10
 /** The longest that a session count is expected to be delayed in transit. */
 const MAX_COUNT_DELAY_MS = 30_000
-/** Registrations' tokens are checked at most this often, because each costs an HMAC and every start lists them. */
+/** Every session start lists the servers, and checking a token costs an HMAC, so checks happen at most this often. */
 const REVOCATION_CHECK_INTERVAL_MS = 100
 
 interface Entry {
@@ -146,7 +146,7 @@ export class KnownServers {
 
   /**
    * Called when this server's own mesh node stops. From then on, availability depends only on heartbeats. The mesh can
-   * no longer evict an intruder, so what it has reported is treated like a revoked registration.
+   * no longer evict an intruder, so every mesh member is treated like a revoked registration.
    */
   markMeshStopped(): void {
     for (const entry of this.#entries.values())
