@@ -5,6 +5,7 @@ import { loadTestRules } from '#src/testing/load-rules.ts'
 import { TestMatch } from '#src/testing/test-match.ts'
 import { callCli } from '#support/cli.ts'
 import { useProjects } from '#support/rules-project.ts'
+import { itNeeding } from '#support/needs.ts'
 
 const writeProject = useProjects()
 /** A move is code, whose value goes into the state. */
@@ -67,6 +68,18 @@ describe('a value in the state that JSON would change', () => {
     expect(() => run(`return ${code}`)).toThrow(`state.hands[0].card is ${description}, `)
     expect(runInProduction(`return ${code}`).match.state).toEqual({ hands: [{ card }] })
   })
+
+  itNeeding('a build of Node with Temporal')(
+    '[DEV-2821] includes a Temporal value, even after structuredClone',
+    () => {
+      expect(() => run('return Temporal.Now.instant()')).toThrow(
+        /card is a Temporal\.Instant, .* store a string .* milliseconds/,
+      )
+      expect(() => run('return structuredClone(Temporal.Now.instant())')).toThrow(
+        'structuredClone cannot copy',
+      )
+    },
+  )
 
   it('[DEV-982] includes a missing element and an index of -1', () => {
     expect(() => run('return [[].pop()]')).toThrow('card[0] is undefined')
