@@ -3,13 +3,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { ROW_TTL_MS } from '#src/backend/matches/ports.ts'
+import { REMOVAL_TTL_SECONDS } from '#src/backend/players/player-row.ts'
 import { EXPIRY_STEP_MS } from '#src/backend/storage/embedded/match-rows.ts'
 import { DEFAULT_SESSION_SETTINGS } from '#src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '#src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { withDeadline } from '#src/base/runtime-port.ts'
+import { msToNanos } from '#src/mesh/crdt/hlc.ts'
 import { systemRuntime } from '#src/platform/system-runtime.ts'
 import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
+import { withDataFolder } from '#src/backend/storage/embedded/data-folder.ts'
 import { noStoreEvents } from '#support/no-events.ts'
 import { readEmbeddedRows, tablesContaining } from '#support/stored-rows.ts'
 import { matchScanContract } from '#support/contract/match-scan-contract.ts'
@@ -189,5 +192,51 @@ describe('expiry in the embedded match store', () => {
       sizes.push(statSync(join(dataDir, DATA_FILE)).size)
     }
     expect(sizes[11]).toBeLessThan(1.5 * Number(sizes[3]))
+  })
+})
+
+describe("the embedded store's deletion markers", () => {
+  const TTL_MS = REMOVAL_TTL_SECONDS * 1_000
+  type Folder = Awaited<ReturnType<typeof openFolder>>
+
+  function removeScores({ store, runtime, clock }: Folder, count: number) {
+    const now = msToNanos(clock.nowMs)
+    return withDeadline(runtime, 60_000, (deadline) =>
+      Promise.all(Array.from({ length: count }, (_, n) => store.players.removeScore(`${n}`, now, deadline))),
+    )
+  }
+
+  /** Returns the number of markers that remain. */
+  async function renewAfter({ store, clock, dataDir }: Folder, ms: number) {
+    clock.nowMs += ms
+    await store.serverRegistry.renewLease(LEASE, 60_000)
+    return (await readEmbeddedRows(dataDir)).get('player-removals')?.length
+  }
+
+  it('[DEL-2827] expire without any score writes, at most 100 in 10 seconds', async () => {
+    await using folder = await openFolder()
+    await removeScores(folder, 150)
+    expect(await renewAfter(folder, TTL_MS - 1)).toBe(150)
+
+    // The scan continues from the last key of the first page, and then starts over.
+    expect(await renewAfter(folder, 10_000)).toBe(99)
+    expect(await renewAfter(folder, 9_999)).toBe(99)
+    expect(await renewAfter(folder, 1)).toBe(0)
+  })
+
+  it('[DEL-2827] expire even if a key cannot be decoded, which must not fail the renewal', async () => {
+    await using folder = await openFolder()
+    const damagedKey = Buffer.from(`610012${'ff'.repeat(16)}`, 'hex')
+    await withDataFolder(folder.dataDir, silentLogger, (environment) =>
+      environment.transact(() => environment.tables.playerRemovals.putSync(damagedKey as never, '0')),
+    )
+    expect(await renewAfter(folder, 0)).toBe(0)
+  })
+
+  it('[DEL-2827] stay when the clock jumps forward', async () => {
+    await using folder = await openFolder()
+    await removeScores(folder, 1)
+    folder.clock.uncertaintyMs = 2 * TTL_MS
+    expect(await renewAfter(folder, 2 * TTL_MS)).toBe(1)
   })
 })

@@ -60,18 +60,20 @@ export class PlayerRemovals {
     )
   }
 
-  /** Scans one page of tombstones and deletes the expired ones. Score writes call this method, so it needs no timer. */
+  /** Scans one page of tombstones and deletes the expired ones. Does nothing if the last scan was recent. */
   prune(nowNanos: bigint): void {
     if (nowNanos >= this.#prunedAtNanos && nowNanos < this.#prunedAtNanos + PRUNE_INTERVAL_NANOS) return
     this.#prunedAtNanos = nowNanos
     const { playerRemovals } = this.#environment.tables
     const page = [...playerRemovals.getKeys({ start: this.#pruneCursor, limit: PRUNE_PAGE_SIZE })]
-    for (const key of page)
-      if ((this.#read(key)[0] ?? 0n) + TTL_NANOS <= nowNanos) playerRemovals.removeSync(key)
+    for (const key of page) {
+      const [time] = this.#read(key)
+      if (time !== undefined && time + TTL_NANOS <= nowNanos) playerRemovals.removeSync(key)
+    }
     this.#pruneCursor = page[PRUNE_PAGE_SIZE - 1] ?? ''
   }
 
-  /** A damaged tombstone counts as missing, so `prune` deletes it. */
+  /** A damaged tombstone counts as missing. Like other unreadable records, it stays until an operator removes it. */
   #read(key: string): bigint[] {
     const value = this.#environment.tables.playerRemovals.get(key)
     if (value === undefined) return []

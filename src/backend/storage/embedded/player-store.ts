@@ -43,7 +43,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
       const row = this.#readRow(id)
       const updated = applyWrite(row, write, stampFor(row, write, nowNanos))
       if (updated === row) return { result: row }
-      return { result: updated, write: () => this.#replace(id, row, updated, nowNanos) }
+      return { result: updated, write: () => this.#replace(id, row, updated) }
     })
     return result
   }
@@ -64,7 +64,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
         removedAt: row.score === undefined ? undefined : removed.timestamp,
         write: () => {
           this.#removals.put(hashId(id), removed)
-          this.#replace(id, row, removed, nowNanos)
+          this.#replace(id, row, removed)
           if (erasedThrough !== undefined) this.#environment.tables.protectedMetadata.removeSync(hashId(id))
         },
       }
@@ -72,13 +72,12 @@ export class EmbeddedPlayerStore implements PlayerStore {
     return removedAt
   }
 
-  #replace(id: string, old: PlayerRow, row: PlayerRow, nowNanos: bigint): void {
+  #replace(id: string, old: PlayerRow, row: PlayerRow): void {
     const { players, ranking } = this.#environment.tables
     if (old.score !== undefined) ranking.removeSync(rankingKey(id, old.score, old.timestamp))
     else if (players.doesExist(id)) removeFromRanking(this.#environment, id)
     if (row.score === undefined) players.removeSync(id)
     else putScore(this.#environment, id, { ...row, score: row.score })
-    this.#removals.prune(nowNanos)
   }
 
   async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
