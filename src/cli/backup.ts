@@ -16,8 +16,7 @@ const BACKUP = {
       description: 'folder of the store to copy',
     },
   },
-  notes:
-    'To restore a backup, stop the servers, replace DATA_DIR with a copy of the backup, and run "gamemesh finish-restore". For Cassandra, see docs/operate/backups.md.',
+  notes: 'To restore a backup, or to back up Cassandra, see docs/operate/backups.md.',
 } satisfies Command
 
 export function backup(argv: readonly string[]): Promise<number> {

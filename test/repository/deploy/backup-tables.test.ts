@@ -12,7 +12,7 @@ it('[OPS-720] each Cassandra table is either in the documented backup or listed 
   // The table that records the steps is created before them.
   const tables = ['schema_steps', ...captures(schema, /CREATE TABLE [A-Z ]*game\.(\w+)/g)]
 
-  const folderPatterns = captures(OPERATIONS, /data\/game_backend\/(\S+)\/snapshots/g).map(
+  const folderPatterns = captures(OPERATIONS, /data\/\$keyspace\/(\S+)\/snapshots/g).map(
     (glob) => new RegExp(`^${glob.replaceAll('*', '.*')}$`),
   )
   // A table's folder has the table's ID as a suffix.

@@ -1,19 +1,17 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { execFileSync } from 'node:child_process'
-import { readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
 import { callApi } from '#support/call-api.ts'
 import { callCli } from '#support/cli.ts'
 import { InProcessCluster, ProcessCluster } from '#support/cluster.ts'
 import { startSession } from '#support/e2e/live-server.ts'
+import { documentedCommands, pasteCommands } from '#support/guide-commands.ts'
 import { itNeeding } from '#support/needs.ts'
 import { rehearseRestore } from '#support/restore-drill.ts'
 import { stealCredentials } from '#support/stolen-store.ts'
 
-const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operate/backups.md'), 'utf8')
-/** The restore commands from the documentation, and the command that finishes the restore. */
-const [, RESTORE = 'false', FINISH] = /^(mv data .*\ncp .*)\n(.*)$/m.exec(OPERATIONS) ?? []
+const RESTORE = documentedCommands('docs/operate/backups.md', 'finish-restore').replace('BACKUP', 'monday')
 
 let cluster: ProcessCluster
 let folder: string
@@ -68,13 +66,7 @@ describe('gamemesh backup', () => {
       const later = await startSession(before.url, 'user456')
       await before.stop()
 
-      execFileSync('sh', ['-ec', RESTORE], { cwd: folder })
-      expect(FINISH).toMatch(/^STORAGE=embedded (\.\/bin\/gamemesh\.js|npx gamemesh) finish-restore$/)
-      const finished = await callCli(['finish-restore'], {
-        folder,
-        environment: { STORAGE: 'embedded' },
-      })
-      expect(finished.status).toBe(0)
+      expect(await pasteCommands(RESTORE, folder)).toMatchObject({ status: 0 })
       const { url } = await cluster.addServer({ PLAYER_KEY: 'the secret of the login service 01' })
       expect(await statusOf(url, kept, revoked)).toBe(401)
       const headers = await operator()
@@ -90,8 +82,7 @@ describe('gamemesh backup', () => {
       await rehearseRestore(servers, {
         backUp: () => servers.run(['backup', 'backups/monday']),
         async restore() {
-          execFileSync('sh', ['-ec', RESTORE], { cwd: servers.folder })
-          await servers.run(['finish-restore'])
+          expect(await pasteCommands(RESTORE, servers.folder)).toMatchObject({ status: 0 })
           return {}
         },
       })

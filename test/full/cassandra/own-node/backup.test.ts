@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { v4 } from 'uuid'
 import { silentLogger } from '#src/base/logger-port.ts'
@@ -15,22 +13,16 @@ import { matchStoreClient, row } from '#support/contract/match-store-contract.ts
 import type { CassandraCluster } from '#support/cassandra/cluster.ts'
 import { ownCassandra } from '#support/cassandra/own.ts'
 import { InProcessCluster } from '#support/cluster.ts'
+import { documentedCommands } from '#support/guide-commands.ts'
+import { readProjectFile } from '#support/project-files.ts'
 import { rehearseRestore } from '#support/restore-drill.ts'
 import { noStoreEvents } from '#support/no-events.ts'
 import { inTime, runtime } from '#support/cassandra/keyspaces.ts'
 import { withNpxCommands } from '../../../../scripts/release/instructions.ts'
 import { operator } from '#support/cassandra/operator.ts'
 
-const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../../docs/operate/backups.md'), 'utf8')
+const GUIDE = 'docs/operate/backups.md'
 const DEADLINE_MS = 30_000
-
-/** Returns the documented commands that contain this text. */
-function documented(text: string): string {
-  const blocks = [...OPERATIONS.matchAll(/^```\n([^`]*)^```/gm)].map(([, block = '']) => block)
-  const [found] = blocks.filter((block) => block.includes(text))
-  if (found === undefined) throw new Error(`docs/operate/backups.md has no command with ${text}`)
-  return found
-}
 
 let cluster: CassandraCluster
 
@@ -51,9 +43,16 @@ function optionsFor(keyspace: string): CassandraOptions {
   }
 }
 
-function runDocumented(text: string) {
+/** The commands must stop at a failure by themselves, as they do in a reader's shell. */
+function runDocumented(text: string, edit = (commands: string) => commands) {
   if (!cluster.shell) throw new Error('this Cassandra has no shell')
-  return cluster.shell(documented(text))
+  return cluster.shell(`set +e\n${edit(documentedCommands(GUIDE, text))}`)
+}
+
+function importArchive(keyspace: string) {
+  return runDocumented('nodetool import', (commands) =>
+    commands.replace('BACKUP', '*').replace('game_restored', keyspace),
+  )
 }
 
 async function withStore<T>(keyspace: string, use: (store: OpenedStore) => Promise<T>): Promise<T> {
@@ -102,19 +101,19 @@ function fillAndBackUp() {
 async function restore(servers: InProcessCluster) {
   const restored = { CASSANDRA_KEYSPACE: 'game_restored' }
   const runCommand = async (...args: string[]) => {
-    expect(withNpxCommands(OPERATIONS)).toContain(
+    expect(withNpxCommands(readProjectFile(GUIDE))).toContain(
       `\nCASSANDRA_KEYSPACE=game_restored npx gamemesh ${args.join(' ')}\n`,
     )
     expect(await servers.run(args, restored)).toMatchObject({ status: 0 })
   }
 
   await runCommand('settings', '--apply')
-  await runDocumented('nodetool import')
+  await importArchive('game_restored')
   await runCommand('finish-restore')
   return restored
 }
 
-it('[OPS-4, OPS-720, OPS-721, OPS-722, OPS-723] the documented commands back up a protected cluster, and restore it into a new keyspace with a new secret', async () => {
+it('[OPS-4, OPS-720, OPS-721, OPS-722, OPS-723, OPS-2826] the documented commands back up a protected cluster, and restore it into a new keyspace with a new secret', async () => {
   await using servers = new InProcessCluster({ STORAGE: 'cassandra', CASSANDRA_HOSTS: cluster.hosts.join() })
   const { kept, token } = await rehearseRestore(servers, {
     backUp: fillAndBackUp,
@@ -146,4 +145,16 @@ it('[OPS-4, OPS-720, OPS-721, OPS-722, OPS-723] the documented commands back up 
   )
   await admin.shutdown()
   expect(rows.map((found): unknown => found['session_id'])).toEqual([kept.sessionId])
+
+  // The first keyspace now has later sessions, which a second import would not undo.
+  await expect(importArchive('game_restored')).rejects.toThrow('File exists')
+
+  const again = { CASSANDRA_KEYSPACE: 'game_again' }
+  await servers.run(['settings', '--apply'], again)
+  await importArchive('game_again')
+  expect(await servers.run(['finish-restore'], again)).toMatchObject({ status: 0 })
+  await withStore('game_again', async (store) => {
+    expect(await start(store, 'user123')).toEqual({ outcome: 'resumed', session: kept })
+    expect((await start(store, 'user456')).outcome).toBe('created')
+  })
 })
