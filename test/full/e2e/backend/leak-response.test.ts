@@ -213,7 +213,7 @@ it('[ACC-2202, ACC-2204] a leaked operator token loses its regions, and the cred
 describe('a leaked backup', () => {
   /** Signs the match's server token with the secrets in the backup. */
   async function forgeServerToken({ cluster }: Studio, matchId: string): Promise<string> {
-    await runShell(cluster, 'STORAGE=embedded DATA_DIR=backups/monday gamemesh export stolen.export')
+    await runShell(cluster, 'STORAGE=embedded DATA_DIR=backups/BACKUP gamemesh export stolen.export')
     const lines = readFileSync(join(cluster.folder, 'stolen.export'), 'utf8').trim().split('\n')
     const records = lines.map((line) => JSON.parse(line))
     const tokenKey = records.find(({ name }) => name === 'server_token_key').value
@@ -239,10 +239,10 @@ describe('a leaked backup', () => {
       await using studio = await startStudio()
       const { cluster, main, eu, gamemesh, attackerUrl } = studio
       const { match_id: matchId } = await studio.startMatch('ann', 'bob')
-      await gamemesh('backup', 'backups/monday')
+      await gamemesh('backup', 'backups/BACKUP')
 
       const stolenFolder = join(cluster.folder, 'stolen')
-      cpSync(join(cluster.folder, 'backups/monday'), stolenFolder, { recursive: true })
+      cpSync(join(cluster.folder, 'backups/BACKUP'), stolenFolder, { recursive: true })
       const stolen = await stealCredentials(stolenFolder)
       const operator = stolen.issue('operator', 'thief', { expiresAtMs: Date.now() + 86_400_000 })
       const intruder = await cluster.addServer({
