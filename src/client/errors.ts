@@ -48,6 +48,14 @@ export function withLimit(error: GamemeshError, limit: string | undefined): Game
   return Object.assign(error, { limit })
 }
 
+/** Omits the message of the last error, which can say that nothing was changed. That holds only for its own attempt. */
+export function outcomeUnknown(last: GamemeshError): GamemeshError {
+  if (last.code === 'outcome_unknown') return last
+
+  const message = `The request may have taken effect, although it failed with ${last.code}.`
+  return withLimit(errorWithCause('outcome_unknown', message, last), last.limit)
+}
+
 /** Every failure that the client expects is already a `GamemeshError`. Anything else is a bug or a missing API. */
 export function toGamemeshError(thrown: unknown): GamemeshError {
   return thrown instanceof GamemeshError

@@ -804,13 +804,7 @@ namespace Gamemesh
 
                 if (write.MayHaveBeenApplied(error))
                 {
-                    throw new GamemeshException(
-                        "outcome_unknown",
-                        $"The write may have been applied. {error.Message}",
-                        error)
-                    {
-                        Limit = error.Limit,
-                    };
+                    throw error.ToOutcomeUnknown();
                 }
 
                 if (isConflict)
@@ -829,7 +823,7 @@ namespace Gamemesh
         {
             ThrowIfRestored();
             var requestedAtMs = Time.NowMs;
-            var response = await _api.SendAsync(call, cancellation);
+            var response = await _api.SendMatchCallAsync(call, cancellation);
             Apply(new MatchSnapshot(response), requestedAtMs);
         }
 

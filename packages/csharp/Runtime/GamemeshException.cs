@@ -73,6 +73,26 @@ namespace Gamemesh
             && Status is null or >= 500 or 408 or 429;
 
         /// <summary>
+        /// True if the server has changed nothing, and wants the client to try again later.
+        /// </summary>
+        internal bool IsPostponed => IsTemporary && Status switch
+        {
+            429 => true,
+            503 => Code is not ("outcome_unknown" or "shutting_down" or "unexpected_response"),
+            _ => false,
+        };
+
+        /// <summary>
+        /// Omits this error's message, which can say that nothing was changed. That holds only for
+        /// its own attempt.
+        /// </summary>
+        internal GamemeshException ToOutcomeUnknown()
+        {
+            var message = $"The request may have taken effect, although it failed with {Code}.";
+            return new GamemeshException("outcome_unknown", message, this) { Limit = Limit };
+        }
+
+        /// <summary>
         /// Prefers a transient error, so that one wrong address does not stop the retries for the
         /// others.
         /// </summary>

@@ -266,6 +266,37 @@ scenario(
 )
 
 scenario(
+  '[CLIENT-2802] Lost response: a ticket and a leave report an unknown outcome if their retries get a 503',
+  async (context) => {
+    const { network, player } = await startMatch(context, 'secret-duel', onlyServer)
+    // The wait is longer than a client retries, so the first of these responses ends the call.
+    const body = { code: 'store_unavailable', detail: 'Nothing was changed; try again.' }
+    const rejectRequests = (pathEnd: string) =>
+      network.editResponses((response) =>
+        response.path.endsWith(pathEnd) ? { status: 503, body, retryAfterSeconds: 600 } : response,
+      )
+    const unknown = { code: 'outcome_unknown', message: expect.not.stringContaining('Nothing was changed') }
+
+    network.loseResponse('/leave', () => rejectRequests('/leave'))
+    await expect(player.call('leave')).rejects.toMatchObject(unknown)
+
+    const newcomer = await context.join(network.url)
+    const play = () => newcomer.call('play', { queue: 'secret-duel', pool: newcomer.userId })
+    network.loseResponse('/ticket', () => rejectRequests('/ticket'), 'PUT')
+    await expect(play()).rejects.toMatchObject(unknown)
+
+    // Without an earlier attempt, the server's code is true.
+    const other = await context.join(network.url)
+    network.editResponses((response) =>
+      response.status === 201 ? { status: 503, body, retryAfterSeconds: 600 } : response,
+    )
+    await expect(other.call('play', { queue: 'secret-duel', pool: other.userId })).rejects.toMatchObject({
+      code: 'store_unavailable',
+    })
+  },
+)
+
+scenario(
   '[RULES-10, LIVE-708, CLIENT-667] Lost response: a move is applied once, although its socket closes',
   async (context) => {
     const { network, player, opponent } = await startMatch(context, 'secret-duel')

@@ -44,6 +44,8 @@ export interface ProxiedMove {
 interface JsonResponse {
   readonly status: number
   readonly body: Message
+  /** Adds a `Retry-After` header to an edited response. */
+  readonly retryAfterSeconds?: number
 }
 
 /** `path` is that of the request. */
@@ -353,5 +355,6 @@ function editResponse(data: Buffer, path: string, edit: ResponseEdit): Buffer {
   const edited = edit({ path, status: Number(status), body: JSON.parse(text) })
   const body = JSON.stringify(edited.body)
   const newHeaders = headers.replace(/(?<=content-length: )\d+/i, String(Buffer.byteLength(body)))
-  return Buffer.from(`HTTP/1.1 ${edited.status} Edited${newHeaders}\r\n\r\n${body}`)
+  const retryAfter = edited.retryAfterSeconds ? `\r\nRetry-After: ${edited.retryAfterSeconds}` : ''
+  return Buffer.from(`HTTP/1.1 ${edited.status} Edited${retryAfter}${newHeaders}\r\n\r\n${body}`)
 }

@@ -349,8 +349,25 @@ it('[CLIENT-2420] a request reports the limit of the last rejection, although th
   const failure = game.match.leave().catch((error) => error)
   await game.pass(23_000)
   expect(game.sent('leave').map(({ host }) => host)).toEqual(['eu', 'us', 'eu', 'us'])
-  expect(await failure).toMatchObject({ code: 'overloaded', limit: 'eu_3' })
+  expect(await failure).toMatchObject({ code: 'outcome_unknown', limit: 'eu_3' })
 })
+
+it.each(['leave', 'move'] as const)(
+  '[CLIENT-2802] a %s that may have been applied does not report that nothing was changed',
+  async (call) => {
+    await start(['eu'])
+    const replies: Reply[] = [[503, { code: 'outcome_unknown' }]]
+    game.respond = () =>
+      replies.shift() ?? [503, { code: 'store_unavailable', detail: 'Nothing was changed.' }, '600']
+    const failure = (call === 'move' ? game.match.move(1) : game.match.leave()).catch((error) => error)
+    await game.pass(1_000)
+
+    expect(await failure).toMatchObject({
+      code: 'outcome_unknown',
+      message: 'The request may have taken effect, although it failed with store_unavailable.',
+    })
+  },
+)
 
 describe('a server that has lost the store and closes the socket', () => {
   it('[MATCH-284] gets no more moves, even after the next server has failed a request', async () => {

@@ -101,6 +101,22 @@ describe('a rejected request', () => {
     expect(await send()).toBe(code)
   })
 
+  it.each<[string, Reply | undefined, Reply]>([
+    ['outcome_unknown', undefined, OVERLOADED],
+    ['outcome_unknown', [503, { code: 'outcome_unknown' }], OVERLOADED],
+    ['outcome_unknown', [503, { code: 'shutting_down' }], OVERLOADED],
+    ['outcome_unknown', [500, { code: 'internal' }], OVERLOADED],
+    ['outcome_unknown', [503, {}], OVERLOADED],
+    ['outcome_unknown', undefined, [429, { code: 'rate_limited' }]],
+    ['overloaded', [503, { code: 'store_unavailable' }], OVERLOADED],
+    ['overloaded', NOT_GAMEMESH, OVERLOADED],
+    ['cooldown', undefined, [429, { code: 'cooldown' }]],
+    ['ticket_open', undefined, [409, { code: 'ticket_open' }]],
+  ])('[CLIENT-2802] reports %s for a write after the replies %j and %j', async (code, first, second) => {
+    serve((host) => (host === 'eu' ? first : second) ?? refuse())
+    await expect(servers.write('PUT', '/ticket', { timeoutMs: () => 0 })).rejects.toMatchObject({ code })
+  })
+
   it('[CLIENT-14] is retried after 1.5 times its Retry-After at the latest, and after 5 s without one', async () => {
     const replies: Reply[] = [[429, { code: 'rate_limited' }, '2']]
     const requests = serve(() => replies.shift() ?? OVERLOADED)

@@ -11,6 +11,8 @@ const MOVE_SECONDS := 120.0
 const FIRST_BACKOFF_SECONDS := 0.1
 const MAX_BACKOFF_SECONDS := 5.0
 const FINAL_CODES: Array[String] = ["cooldown", "rules_failed"]
+## A 503 with any other code means that its attempt has changed nothing.
+const INCONCLUSIVE_CODES: Array[String] = ["outcome_unknown", "shutting_down", "unreachable"]
 
 var token := ""
 ## The first address is the current one.
@@ -62,6 +64,7 @@ func request(
 	var json := "" if body == null else JSON.stringify(body, "", false, true)
 	var deadline := now() + (MOVE_SECONDS if is_move else REQUEST_SECONDS)
 	var failures := 0
+	var may_have_taken_effect := false
 	var response: GamemeshResponse
 
 	# A move can wait only at the socket's server, because only the socket shows that it is alive.
@@ -80,17 +83,33 @@ func request(
 		if not attempt.is_retryable() or response.code in FINAL_CODES:
 			break
 
+		# A rejection says that nothing was changed, but that holds only for its own attempt.
+		var is_postponed: bool = (
+			attempt.status == 429
+			or (attempt.status == 503 and response.code not in INCONCLUSIVE_CODES)
+		)
+		if not is_postponed:
+			may_have_taken_effect = true
+
 		# If all players of a busy server tried the next one, they would overload that one too.
 		if response.code != "overloaded" or now() >= busy_until:
 			report_failure(address)
 		var retry_after := attempt.retry_after_seconds() * randf_range(1.0, 1.5)
 		var wait := maxf(backoff_seconds(failures), retry_after)
 		if now() + wait > deadline:
+			if may_have_taken_effect and is_postponed and _changes_ticket_or_match(method, path):
+				var detail := "The request may have taken effect."
+				response = GamemeshResponse.failure("outcome_unknown", detail)
 			break
 		failures += 1
 		await sleep(wait)
 
 	return response
+
+
+func _changes_ticket_or_match(method: HTTPClient.Method, path: String) -> bool:
+	var is_ticket_or_match := path.contains("/ticket") or path.begins_with("/game/matches/")
+	return is_ticket_or_match and method != HTTPClient.METHOD_GET
 
 
 func _attempt(

@@ -75,6 +75,31 @@ namespace Gamemesh.Internal
                 cancellation);
 
         /// <summary>
+        /// Sends a call for a ticket or a match. Suppose that Ann's ticket is stored, but the
+        /// response is lost, and every retry gets <c>store_unavailable</c>. With that code, her
+        /// game would assume that she is not in the queue, and she could lose a match without
+        /// seeing it. The call therefore fails with <c>outcome_unknown</c>.
+        /// </summary>
+        public async Task<Json> SendMatchCallAsync(Call call, CancellationToken cancellation)
+        {
+            var mayHaveTakenEffect = false;
+            if (call.Method != "GET")
+            {
+                call.OnFailure = error =>
+                    mayHaveTakenEffect |= error.IsTemporary && !error.IsPostponed;
+            }
+
+            try
+            {
+                return await SendAsync(call, cancellation);
+            }
+            catch (GamemeshException error) when (mayHaveTakenEffect && error.IsPostponed)
+            {
+                throw error.ToOutcomeUnknown();
+            }
+        }
+
+        /// <summary>
         /// Tries each server at most once, and returns the first result. While the round would
         /// compete with a reconnect, it waits, but not beyond <c>deadlineMs</c>.
         /// </summary>

@@ -515,7 +515,7 @@ namespace Gamemesh.Internal
             var requestedAtMs = Time.NowMs;
             try
             {
-                var ticket = new TicketSnapshot(await _api.SendAsync(call, cancellation));
+                var ticket = new TicketSnapshot(await _api.SendMatchCallAsync(call, cancellation));
                 Apply(ticket, requestedAtMs);
                 return ticket;
             }
