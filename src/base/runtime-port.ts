@@ -150,6 +150,8 @@ export class Deadline {
   readonly budget: ByteBudget | undefined
   /** How long the calls with this deadline have waited in this server's queues. Each queue adds its own wait. */
   queuedMs = 0
+  /** True once a call with this deadline has changed the store. A later failure must not claim that nothing has. */
+  hasWritten = false
   readonly #nowMs: () => number
   readonly #cancelTimer: () => void
   #abortReason: DeadlineExceededError | undefined

@@ -1,6 +1,6 @@
 import type { ByteBudget } from '../../base/byte-budget.ts'
 import type { RequestContext } from '../../base/request-context.ts'
-import type { Priority } from '../../base/runtime-port.ts'
+import type { Deadline, Priority } from '../../base/runtime-port.ts'
 import type { Span } from '../../base/tracer-port.ts'
 import type { Caller } from './callers.ts'
 
@@ -14,6 +14,11 @@ declare global {
 export interface RequestLocals {
   /** The request's ID, logger and deadline. Pass this context to every service call. */
   context: RequestContext
+  /**
+   * `context.deadline`, once it has started. A GET or HEAD request has none, because it writes only what was due
+   * anyway, such as a ticket's timeout.
+   */
+  writeDeadline?: Deadline
   /** The sender of the request. It is anonymous until the `allow` middleware has run. */
   caller: Caller
   /** True if the route authenticates its caller. */

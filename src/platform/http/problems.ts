@@ -200,11 +200,21 @@ export function problemCode(error: unknown): ProblemCode {
   return error instanceof OperatingError && isProblemCode(error.code) ? error.code : 'internal'
 }
 
+/**
+ * Suppose that Ann joins a lobby, and the store fails after her ticket is written but before she is seated. The call
+ * that failed has changed nothing, but her request has, so its 503 must not promise otherwise. `shutting_down` makes no
+ * such promise. Neither does `match_unsupported`, which names a remedy that a retry cannot replace.
+ */
+function codeAfterWrite(code: ProblemCode): ProblemCode {
+  if (code === 'shutting_down' || code === 'match_unsupported') return code
+  return problemKind(code).status === 503 ? 'outcome_unknown' : code
+}
+
 /** An `OperatingError` that a limit has caused has the name of that limit. */
 type ErrorMembers = Pick<OperatingError, 'retryAfterSeconds'> & { readonly limit?: string }
 
 /** Maps an error to a response. Only messages that were written for clients are exposed. */
-export function toProblem(error: unknown, requestId: string): Problem {
+export function toProblem(error: unknown, requestId: string, hasWritten = false): Problem {
   if (!(error instanceof OperatingError) && isClientError(error)) {
     const document = {
       ...createProblemDocument('rejected', requestId, errorMessage(error)),
@@ -214,7 +224,7 @@ export function toProblem(error: unknown, requestId: string): Problem {
     const isValid = Number.isSafeInteger(retryAfter) && retryAfter >= 0
     return { headers: isValid ? { 'retry-after': String(retryAfter) } : {}, document }
   }
-  const code = problemCode(error)
+  const code = hasWritten ? codeAfterWrite(problemCode(error)) : problemCode(error)
   const { detail, retryAfterSeconds: defaultSeconds } = problemKind(code)
   const { retryAfterSeconds = defaultSeconds, limit }: ErrorMembers =
     error instanceof OperatingError ? error : {}

@@ -37,7 +37,7 @@ export const QUEUES = testQueues(
 export function matchServer(
   cluster: 'protected' | 'open' = 'protected',
   ports: Partial<MatchmakingPorts> = {},
-  deps: Partial<Pick<ComposeDeps, 'runtime' | 'idleMs' | 'longTurnMs' | 'client' | 'config'>> = {},
+  deps: Partial<Omit<ComposeDeps, 'matchmaking' | 'openMesh'>> = {},
 ) {
   const allocations: AllocationRequest[] = []
   const allocate = async (_url: string, request: AllocationRequest) =>
@@ -46,8 +46,8 @@ export function matchServer(
   let events: MeshEvents
   const server = newMain({}, cluster === 'protected' ? PLAYER_KEY : undefined, {
     matchmaking: memoryMatchPorts({ queues: QUEUES, store, allocator: { allocate }, ...ports }),
-    ...deps,
     registry: { read: async () => parseRegistryRows([]), renewLease: async () => {}, put: async () => {} },
+    ...deps,
     openMesh: async (opened) => {
       events = opened
       return MESH_OF_ONE

@@ -67,6 +67,8 @@ export class SessionDeleter {
         )
         this.#markers.markSessionsDeleted(throughMs, userId)
       })
+      // The next commit can fail, and its error says nothing about this one.
+      if (deleted.length > 0) deadline.hasWritten = true
       active.push(...deleted.filter((session) => session.status === 'active'))
       if (deleted.length < ERASED_PER_COMMIT) return active
     }

@@ -3,7 +3,7 @@ import { errorMessage, isError } from '../../../base/errors.ts'
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import { PROBLEM_TYPE } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
-import { type Problem, type ProblemDocument, toProblem } from '../problems.ts'
+import { type Problem, problemCode, type ProblemDocument, toProblem } from '../problems.ts'
 
 /**
  * Returns extra fields for the problem document, which override any existing fields. Returns undefined to leave the
@@ -46,12 +46,12 @@ export function handleError(
   extend?: ExtendProblem,
 ): Problem {
   const { requestId, log } = locals.context
-  const { headers, document } = toProblem(error, requestId)
+  const { headers, document } = toProblem(error, requestId, locals.writeDeadline?.hasWritten)
   const { code, status, limit } = document
   // A queue also drops the request of a client that has left, which says nothing about its limit.
   if (!isDisconnected) locals.limit = limit
   // A server that is overloaded or stopping rejects thousands of requests, which must not flood its log.
-  if (code === 'overloaded' || code === 'shutting_down') locals.wasShed = true
+  if (problemCode(error) === 'overloaded' || code === 'shutting_down') locals.wasShed = true
   if (code === 'internal') {
     const stack = isError(error) ? error.stack : undefined
     log.error('request failed with an unexpected error', { error: errorMessage(error), stack })

@@ -81,6 +81,7 @@ export function openContext(
     const { timeoutMs = requestTimeoutMs, priority, span, budget } = locals
     const newDeadline = runtime.deadline(timeoutMs, { priority, span, budget })
     if (wasAborted || isDisconnected()) newDeadline.cancel(DISCONNECTED)
+    if (req.method !== 'GET' && req.method !== 'HEAD') locals.writeDeadline = newDeadline
     return newDeadline
   }
 
