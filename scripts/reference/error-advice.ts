@@ -230,12 +230,12 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Retry, preferably on another server. If the error persists, run [`gamemesh doctor`](cli.md#gamemesh-doctor).',
   ],
   outcome_unknown: [
-    'A write was not confirmed, so **the request may have taken effect**. The clients throw this code if no server confirms an `update` within 30 seconds or a `move` within two minutes.',
-    'Retry with the same `Idempotency-Key`, ticket `number` or `update_id`, so that it is applied at most once. With a client, the next `change` event shows whether it was applied.',
+    'A write was not confirmed, or the request failed after one of its writes, so **the request may have taken effect**. The clients throw this code if no server confirms an `update` within 30 seconds or a `move` within two minutes. They also throw it if another change to a ticket or match ends with a 503 or 429, although an earlier attempt may have taken effect.',
+    'Repeat the request unchanged, with the same `Idempotency-Key`, ticket `number`, or `update_id` and `state_version`, so that it is applied at most once. With a client, the next `change` event shows whether a move or an update was applied. After `play`, the player may be in the queue, so call it again to resume the ticket.',
   ],
   deadline_exceeded: [
     'The request took longer than [`REQUEST_TIMEOUT_SECONDS`](settings.md#request_timeout_seconds).',
-    'Retry with the same `Idempotency-Key`, ticket `number` or `update_id`.',
+    'Repeat the request unchanged.',
   ],
   overloaded: [
     'The server or its store has too much work. Nothing was changed. If a limit has rejected the request, `limit` has its [name](limits.md#limit-names). A browser that requested a page gets an HTML page that retries by itself.',
@@ -255,7 +255,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
   ],
   shutting_down: [
     'The server is stopping, and **the request may have taken effect**.',
-    'Retry on another server, with the same `Idempotency-Key`, ticket `number` or `update_id`.',
+    'Repeat the request unchanged on another server, as after `outcome_unknown`.',
   ],
   not_saved: [
     'A [gossiper](../gossip/gossiper.md) applied the update only in memory.',

@@ -52,7 +52,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     operationId: 'startSession',
     summary: 'Start or resume a session',
     description:
-      'If the user already has an active session, the default ACTIVE_SESSION_POLICY returns that session with 200, even if the request names another region. To retry safely, send an `Idempotency-Key`: it returns the same session even after that session has ended, until the session is deleted.',
+      'If the user already has an active session, the default ACTIVE_SESSION_POLICY returns that session with 200, even if the request names another region. To retry safely, send an `Idempotency-Key`: if the request has created a session, the key returns that session even after it has ended, until it is deleted. If the request has only resumed a session that has since ended, the key starts a new one.',
     tags: ['sessions'],
     requestParams: { header: startHeaders },
     requestBody: jsonBody(startRequest),
