@@ -1,4 +1,7 @@
+import { once } from 'node:events'
 import { cpSync, globSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -33,6 +36,19 @@ const NEXT_MOVE_MS = 1_000
 /** Any other request would time out sooner. */
 const SLOW_MOVE_MS = 7_000
 const BUSY = { type: 'busy' }
+
+/** Sends three requests to the server in its argument, and prints the code with which each one fails. */
+const REQUESTS_SCRIPT = `extends SceneTree
+
+func _initialize() -> void:
+	var api := preload("res://addons/gamemesh/api.gd").new()
+	api.add_address(OS.get_cmdline_user_args()[0])
+	root.add_child(api)
+	await process_frame
+	for method in [HTTPClient.METHOD_PUT, HTTPClient.METHOD_DELETE, HTTPClient.METHOD_GET]:
+		var response: GamemeshResponse = await api.request(method, "/game/players/ann/ticket")
+		print("code: ", JSON.stringify(response.code))
+`
 
 const GUIDE_SCENE = `[gd_scene format=3]
 [ext_resource type="Script" path="res://guide.gd" id="1"]
@@ -375,6 +391,22 @@ it('[GAME-2] the scene reports a rejected move, a resignation, a canceled ticket
   await bob.until('Bob exits', () => bob.printed('stop').length > 0)
   expect(bob.printed('stop')).toEqual([''])
   expect([...ann.scriptErrors, ...bob.scriptErrors]).toEqual([])
+})
+
+it('[CLIENT-2802] Godot reports an unknown outcome only for a change whose earlier attempt may have worked', async () => {
+  // The first PUT and the first GET lose their responses. Every other attempt is told to wait too long.
+  const losesResponse = new Set(['PUT', 'GET'])
+  await using server = createServer(({ method = '' }, response) => {
+    if (losesResponse.delete(method)) response.destroy()
+    else response.writeHead(503, { 'retry-after': '60' }).end('{"code":"store_unavailable"}')
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+
+  writeFileSync(join(project, 'requests.gd'), REQUESTS_SCRIPT)
+  await using godot = new GodotProcess(project, newHome(), ['--script', 'requests.gd', '--', url])
+  await godot.until('the requests fail', () => godot.printed('code').length === 3)
+  expect(godot.printed('code')).toEqual(['outcome_unknown', 'store_unavailable', 'store_unavailable'])
 })
 
 /** Returns a function that calls the API with the token that Godot has saved. */
