@@ -190,8 +190,8 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'Start the session in another region, or through the main server.',
   ],
   too_many_players: [
-    'A [gossiper](../gossip/gossiper.md) has reached its limit on players.',
-    'Update only existing players.',
+    'A [gossiper](../gossip/gossiper.md) has reached its limit on players or on their total size.',
+    'Update only existing players, without making them larger. If the error names `--delta`, set that flag on every node.',
   ],
   too_many_streams: [
     'A [mesh node](../gossip/mesh.md) has too many open event streams.',

@@ -1,6 +1,6 @@
 import type { HybridClock } from '../mesh/crdt/hlc.ts'
 import { compareStrings } from '../mesh/crdt/encoding.ts'
-import { NodeClosedError } from '../mesh/sdk/errors.ts'
+import { NodeClosedError, NodeFullError } from '../mesh/sdk/errors.ts'
 import type { GossipNode } from '../mesh/sdk/gossip-node.ts'
 import type { ValueType } from '../mesh/shared/value-types.ts'
 import { MAX_VALUE_BYTES } from '../mesh/wire/limits.ts'
@@ -33,7 +33,7 @@ export interface BoardOptions<V> {
 
 export type UpdateOutcome =
   | { readonly ok: true }
-  | { readonly ok: false; readonly code: 'full'; readonly detail: string }
+  | { readonly ok: false; readonly code: 'full' | 'closed'; readonly detail: string }
 
 export type MergeOutcome =
   | {
@@ -67,6 +67,10 @@ export class PlayerBoard<V> {
   readonly clock: HybridClock
   readonly #players = new Map<string, V>()
   #mesh: PlayerMesh | undefined
+  /** The player that this node is writing to the mesh. The mesh reports that write like a peer's. */
+  #publishingId: string | undefined
+  /** Stored players that did not fit in the mesh node. Room returns when peers write the same players. */
+  readonly #unpublished = new Set<string>()
   #order: readonly string[] | undefined
   #text: string | undefined
   #bytes: Uint8Array | undefined
@@ -138,8 +142,11 @@ export class PlayerBoard<V> {
     const value = this.#form.write(this.#players.get(id), this.#options.actor, state)
     const error = this.#storageError(id, value) ?? this.#sizeError(value)
     if (error !== undefined) return { ok: false, code: 'full', detail: describePlayer(id, error) }
-    this.#write(id, value)
-    return { ok: true }
+
+    // Publish first, so that an update that the mesh cannot replicate changes nothing.
+    const outcome = this.#publish(id, value)
+    if (outcome.ok) this.#put(id, value)
+    return outcome
   }
 
   /**
@@ -166,13 +173,16 @@ export class PlayerBoard<V> {
    */
   connect(mesh: PlayerMesh, wallNanos: () => bigint, onMerged: (ageNanos: bigint) => void): void {
     this.#mesh = mesh
-    for (const [id, value] of this.#players) this.#publish(id, value)
+    for (const [id, value] of this.#players) this.#publishStored(id, value)
     const onChange = ({ key }: { readonly key: string }) => {
+      const id = key.slice(PREFIX.length)
+      if (id === this.#publishingId) return
       const value = mesh.get(key, this.#form.type)
-      const timestamp = value === undefined ? undefined : this.#receive(key.slice(PREFIX.length), value)
+      const timestamp = value === undefined ? undefined : this.#receive(id, value)
       if (timestamp !== undefined) onMerged(wallNanos() - timestamp)
     }
     mesh.watch(PREFIX, onChange, { initial: true })
+    mesh.on('round', () => this.#retryUnpublished())
     mesh.on('ignored', (event) => {
       if (event.reason === 'unreadable_value' && event.key.startsWith(PREFIX))
         this.#skip(event.key.slice(PREFIX.length), `from ${event.from} cannot be decoded`)
@@ -222,7 +232,8 @@ export class PlayerBoard<V> {
 
       const { timestamp } = this.#form.winner(merged)
       this.clock.observe(timestamp, wallNanos)
-      this.#write(id, merged)
+      this.#put(id, merged)
+      this.#publishStored(id, merged)
       agesNanos.push(wallNanos - timestamp)
     }
     return { ok: true, agesNanos, leftOut, invalid }
@@ -255,11 +266,6 @@ export class PlayerBoard<V> {
     this.#options.onSkipped?.(describePlayer(id, reason))
   }
 
-  #write(id: string, value: V): void {
-    this.#put(id, value)
-    this.#publish(id, value)
-  }
-
   #put(id: string, value: V): void {
     if (!this.#players.has(id)) this.#order = undefined
     this.#text = undefined
@@ -268,15 +274,41 @@ export class PlayerBoard<V> {
     this.#options.onChanged?.(id)
   }
 
-  #publish(id: string, value: V): void {
+  #publishStored(id: string, value: V): void {
+    const outcome = this.#publish(id, value)
+    if (outcome.ok || outcome.code === 'closed') return
+    this.#unpublished.add(id)
+    this.#options.onSkipped?.(outcome.detail)
+  }
+
+  #retryUnpublished(): void {
+    for (const id of this.#unpublished) {
+      const value = this.#players.get(id)
+      if (value !== undefined && !this.#publish(id, value).ok) return
+      this.#unpublished.delete(id)
+    }
+  }
+
+  #publish(id: string, value: V): UpdateOutcome {
     // The journal can hold more siblings than the mesh can carry. The player's next update replaces them.
-    if (!this.#mesh || this.#sizeError(value) !== undefined) return
+    if (!this.#mesh || this.#sizeError(value) !== undefined) return { ok: true }
+    this.#publishingId = id
     try {
       this.#mesh.update(PREFIX + id, this.#form.type, () => value)
+      return { ok: true }
     } catch (error) {
+      if (error instanceof NodeFullError) {
+        const problem =
+          'cannot be replicated: this node has reached its limit on written data; use another node'
+        return { ok: false, code: 'full', detail: describePlayer(id, problem) }
+      }
       // During shutdown, the mesh node closes before the HTTP server, so an update can arrive after the node has
       // closed.
-      if (!(error instanceof NodeClosedError)) throw error
+      if (error instanceof NodeClosedError)
+        return { ok: false, code: 'closed', detail: 'this node is shutting down; use another node' }
+      throw error
+    } finally {
+      this.#publishingId = undefined
     }
   }
 

@@ -55,6 +55,7 @@ interface FramesResponse {
 }
 
 const PLAYERS_ON_PAGE = 100
+const UPDATE_ERRORS = { full: 'too_many_players', closed: 'node_closed' } as const
 
 export function playersRouter(deps: GossiperAppDeps, { allow }: Auth): Router {
   const { board, token } = deps
@@ -67,7 +68,7 @@ export function playersRouter(deps: GossiperAppDeps, { allow }: Auth): Router {
       checkUtf8(req.url)
       const { playerId, ...change } = parseUpdate(req.query)
       const outcome = board.update(playerId, change, wallNanos(deps.runtime))
-      if (!outcome.ok) throw new RequestRejectedError('too_many_players', outcome.detail)
+      if (!outcome.ok) throw new RequestRejectedError(UPDATE_ERRORS[outcome.code], outcome.detail)
       // Read the player before waiting for the disk write. A later update could arrive during the wait and end up in
       // this response.
       const player = board.playerJson(playerId) ?? '{}'

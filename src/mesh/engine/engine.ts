@@ -9,6 +9,7 @@ import { compareClaims } from '../membership/merge.ts'
 import { sample } from '../membership/sample.ts'
 import { hash32 } from '../wire/hash32.ts'
 import { MeshState } from '../state/mesh-state.ts'
+import type { Capacity } from '../state/options.ts'
 import { decodeFrame, isUnknownFrame } from '../wire/frame.ts'
 import type { Ack, Delta, DigestRow, Entry, MemberRow, Message, Piece, Ping } from '../wire/messages.ts'
 import { type EngineConfig, MIN_FRAME_BYTES } from './config.ts'
@@ -135,6 +136,10 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
 
   entries(owner: string, prefix?: string): Iterable<Entry> {
     return this.#state.entries(owner, prefix)
+  }
+
+  freeCapacity(): Capacity {
+    return this.#state.freeCapacity()
   }
 
   phi(name: string): number {

@@ -11,6 +11,11 @@ export class NodeRebornError extends OperatingError {
   override readonly stateChanged = 'unknown'
 }
 
+/** Thrown when a write would exceed the amount of data that one node can replicate. The write changes nothing. */
+export class NodeFullError extends OperatingError {
+  readonly code = 'node_full'
+}
+
 export class AddressInUseError extends OperatingError {
   readonly code = 'address_in_use'
 }

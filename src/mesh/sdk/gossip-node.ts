@@ -124,6 +124,7 @@ export class GossipNode {
       maxUnwritten: runner.config.maxWaitingWrites,
       arm,
       spaces: () => this.#runner.engine,
+      freeCapacity: () => this.#runner.engine.freeCapacity(),
       command: (command) => this.#runner.offer(command),
       onChanges: (changes) => this.#reportChanges(changes),
       onUnreadable: (from, key) =>
@@ -200,7 +201,10 @@ export class GossipNode {
 
   // --- shared keys
 
-  /** Sets a key on all nodes. The last write wins. An encoded value can be up to 32 KiB. */
+  /**
+   * Sets a key on all nodes. The last write wins. An encoded value can be up to 32 KiB. Throws a `NodeFullError` if
+   * this node's own writes would exceed 64 MiB or 250,000 keys.
+   */
   set(key: string, value: Json): void {
     this.update(
       key,

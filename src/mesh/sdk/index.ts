@@ -17,6 +17,7 @@ export {
   JoinError,
   type JoinFailureCode,
   NodeClosedError,
+  NodeFullError,
   NodeRebornError,
   type SeedFailure,
   UnknownMemberError,

@@ -12,8 +12,12 @@ import {
   type SharedWrite,
 } from '../shared/shared-values.ts'
 import { type ValueType, ValueTypes } from '../shared/value-types.ts'
+import { entryMemory } from '../state/key-space.ts'
+import type { Capacity } from '../state/options.ts'
 import type { Entry } from '../wire/messages.ts'
+import { NodeFullError } from './errors.ts'
 import { RESERVED_PREFIX } from './node-event.ts'
+import { Reservations } from './reservations.ts'
 
 const DEFAULT_MAX_UNWRITTEN = 50_000
 /**
@@ -34,6 +38,8 @@ export interface SharedKeysOptions {
   readonly clock?: HybridClock
   /** The maximum number of writes that can wait for the engine to accept them. */
   readonly maxUnwritten?: number
+  /** Returns how much more this node's key space can store. Defaults to no limit. */
+  readonly freeCapacity?: () => Capacity
   readonly onChanges: (changes: readonly SharedChange[]) => void
   readonly onUnreadable?: (owner: string, key: string) => void
 }
@@ -51,6 +57,7 @@ export class SharedKeys {
   readonly #late = new Set<string>()
   /** Writes that the engine has not accepted yet. */
   readonly #unwritten = new Map<string, SharedWrite>()
+  readonly #reservations = new Reservations()
   /**
    * When each member departed. Until `ADOPTER_ONLY_MS` has passed, only the designated node adopts that member's
    * values.
@@ -63,7 +70,13 @@ export class SharedKeys {
   constructor(options: SharedKeysOptions) {
     const { self, types, clock = new HybridClock(), onUnreadable } = options
     this.#options = options
-    this.#values = new SharedValues({ self, types: new ValueTypes(types), clock, onUnreadable })
+    this.#values = new SharedValues({
+      self,
+      types: new ValueTypes(types),
+      clock,
+      onUnreadable,
+      checkWrite: (write) => this.#checkFits(write),
+    })
     this.#live = new Set([self])
   }
 
@@ -130,7 +143,7 @@ export class SharedKeys {
     this.#late.clear()
     for (const write of this.#unwritten.values()) {
       // Repeating a write that the engine has since applied would use up its rate limit and its queue.
-      if (this.#isWritten(write)) this.#unwritten.delete(write.key)
+      if (this.#isWritten(write)) this.#markWritten(write.key)
       else this.#write(write)
     }
     this.#expireDeparted()
@@ -155,11 +168,17 @@ export class SharedKeys {
 
   #entry(owner: string, entry: Entry): void {
     // A reserved key must not become a shared key, because adopting it would overwrite this node's metadata.
-    if (owner === this.#options.self || entry.key.startsWith(RESERVED_PREFIX)) return
+    if (entry.key.startsWith(RESERVED_PREFIX)) return
+    if (owner === this.#options.self) return this.#ownEntry(entry)
     this.#report(this.#values.apply(owner, entry, this.#wallNanos()))
     if (this.#live.has(owner) || this.#late.has(owner)) return
     this.#late.add(owner)
     this.#maintainSoon()
+  }
+
+  #ownEntry({ key }: Entry): void {
+    const queued = this.#unwritten.get(key)
+    if (queued && this.#isWritten(queued)) this.#reservations.release(key)
   }
 
   /** Handles entries that the engine removed even though their owner did not delete them. */
@@ -212,7 +231,31 @@ export class SharedKeys {
     const { kind, key, type, bytes } = write
     this.#unwritten.set(key, write)
     this.#options.command(kind === 'value' ? { kind: 'set', key, type, bytes } : { kind: 'delete', key })
-    if (this.#isWritten(write)) this.#unwritten.delete(key)
+    // A listener can write the same key during the command. Its write is then the one to track.
+    if (this.#unwritten.get(key) !== write) return
+    if (this.#isWritten(write)) this.#markWritten(key)
+    else this.#reservations.reserve(key, this.#growth(write))
+  }
+
+  #markWritten(key: string): void {
+    this.#unwritten.delete(key)
+    this.#reservations.release(key)
+  }
+
+  /** Returns the capacity that a write needs, in addition to that of the entry that it replaces. */
+  #growth(write: SharedWrite): Capacity {
+    const stored = this.#options.spaces().get(this.#options.self, write.key)
+    if (stored === undefined) return { entries: 1, bytes: entryMemory(write) }
+    return { entries: 0, bytes: Math.max(0, write.bytes.length - stored.bytes.length) }
+  }
+
+  #checkFits(write: SharedWrite): void {
+    const free = this.#options.freeCapacity?.()
+    if (free === undefined || this.#reservations.fits(write.key, this.#growth(write), free)) return
+    throw new NodeFullError(
+      `"${write.key}" was not written, because this node has reached its limit on replicated data; ` +
+        'delete or shrink keys that this node wrote, or write on another node',
+    )
   }
 
   #isWritten({ key, kind, type, bytes }: SharedWrite): boolean {

@@ -31,6 +31,8 @@ interface SharedValuesOptions {
   readonly markerGraceNanos?: bigint
   /** Called for an entry that has a known type, but cannot be decoded. */
   readonly onUnreadable?: ((owner: string, key: string) => void) | undefined
+  /** Called before `change` or `delete` stores a value or a tombstone. It can throw to reject the write. */
+  readonly checkWrite?: (write: SharedWrite) => void
 }
 
 /** A write to this node's own key space. */
@@ -75,6 +77,7 @@ export class SharedValues {
   readonly #clock: HybridClock
   readonly #markerGraceNanos: bigint
   readonly #onUnreadable: SharedValuesOptions['onUnreadable']
+  readonly #checkWrite: SharedValuesOptions['checkWrite']
   readonly #cells = new Map<string, Cell>()
   readonly #early = new EarlyEntries()
   /** Keys that have orphans, tombstones or redundant entries. */
@@ -86,12 +89,14 @@ export class SharedValues {
     clock,
     markerGraceNanos = DEFAULT_MARKER_GRACE_NANOS,
     onUnreadable,
+    checkWrite,
   }: SharedValuesOptions) {
     this.#self = self
     this.#types = types
     this.#clock = clock
     this.#markerGraceNanos = markerGraceNanos
     this.#onUnreadable = onUnreadable
+    this.#checkWrite = checkWrite
   }
 
   /** Returns undefined if the key does not exist or has a different type. */
@@ -212,11 +217,17 @@ export class SharedValues {
     this.#updateCell(key, (cell) => cell.dropCoveredOrphans())
     const cell = this.#cells.get(key)
     const adopted = cell?.adoptedEntry(this.#self, isAdoptedHere)
-    // The merged entry is too large to write, so this node cannot adopt the orphan. The orphan remains readable on this
-    // node.
-    if (adopted && encodeContribution(adopted).length > MAX_VALUE_BYTES) return []
-    if (adopted)
-      return this.#write(key, adopted, (written) => written.dropAdoptedOrphans(isAdoptedHere)).writes
+    if (adopted) {
+      const write = toWrite(key, adopted)
+      // The merged entry is too large to write, so this node cannot adopt the orphan. The orphan remains readable on
+      // this node.
+      if (write.bytes.length > MAX_VALUE_BYTES) return []
+      this.#updateCell(key, (adopting) => {
+        adopting.live.set(this.#self, adopted)
+        adopting.dropAdoptedOrphans(isAdoptedHere)
+      })
+      return [write]
+    }
     if (cell?.dropAdoptedOrphans(isAdoptedHere)) return this.#maintainKey(key, wallNanos, isAdoptedHere)
     if (cell && (cell.isRedundant(this.#self) || this.#isMarkerExpired(cell, wallNanos)))
       return this.#withdraw(key).writes
@@ -230,22 +241,16 @@ export class SharedValues {
     return cell.all().every((other) => other === local || other.type.ephemeral || other.stamp > local.floor)
   }
 
-  #write(
-    key: string,
-    contribution: Contribution,
-    afterWrite: (cell: Cell) => unknown = () => {},
-  ): SharedOutcome {
-    const bytes = encodeContribution(contribution)
+  #write(key: string, contribution: Contribution): SharedOutcome {
+    const write = toWrite(key, contribution)
+    const { bytes } = write
     if (bytes.length > MAX_VALUE_BYTES) {
       throw new RangeError(
         `the value of "${key}" is ${bytes.length} bytes, which exceeds the limit of ${MAX_VALUE_BYTES} bytes`,
       )
     }
-    const changes = this.#updateCell(key, (cell) => {
-      cell.live.set(this.#self, contribution)
-      afterWrite(cell)
-    })
-    return { changes, writes: [{ key, kind: 'value', type: contribution.type.id, bytes }] }
+    this.#checkWrite?.(write)
+    return { changes: this.#setContribution(this.#self, key, contribution), writes: [write] }
   }
 
   #withdraw(key: string): SharedOutcome {
@@ -281,4 +286,8 @@ export class SharedValues {
     else this.#keysToMaintain.delete(key)
     return sameView(before, after) ? [] : [{ key, before, after }]
   }
+}
+
+function toWrite(key: string, contribution: Contribution): SharedWrite {
+  return { key, kind: 'value', type: contribution.type.id, bytes: encodeContribution(contribution) }
 }

@@ -296,7 +296,7 @@ export class KeySpace implements Version {
 }
 
 /** Estimates an entry's memory usage in bytes. */
-export function entryMemory({ key, bytes }: Entry): number {
+export function entryMemory({ key, bytes }: Pick<Entry, 'key' | 'bytes'>): number {
   return key.length + bytes.length + ENTRY_BYTES
 }
 

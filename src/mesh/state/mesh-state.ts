@@ -7,7 +7,7 @@ import { choosePieces, type PieceOrder } from './choose-pieces.ts'
 import { DigestSum } from './digest-sum.ts'
 import { DueQueue, TombstoneCollector } from './due-queue.ts'
 import { KeySpace, type SpaceOutcome, entryMemory } from './key-space.ts'
-import { MAX_SWEPT, type StateOptions } from './options.ts'
+import { type Capacity, MAX_SWEPT, type StateOptions } from './options.ts'
 import { isAhead, UNKNOWN, type Version } from './versions.ts'
 import { assert } from '../../base/errors.ts'
 
@@ -138,6 +138,12 @@ export class MeshState {
       bytes += space.bytes
     }
     return { entries, bytes }
+  }
+
+  /** Returns how much more this node's own key space can store. */
+  freeCapacity(): Capacity {
+    const { maxEntries, maxBytes } = this.#options.limits
+    return { entries: maxEntries - this.#local.size, bytes: maxBytes - this.#local.bytes }
   }
 
   // --- owners

@@ -28,6 +28,12 @@ export const DEFAULT_STATE_OPTIONS = {
 export type StateOptions = Readonly<typeof DEFAULT_STATE_OPTIONS>
 export type StateLimits = Readonly<StateOptions['limits']>
 
+/** An amount of storage in a key space, measured in the same way as `maxEntries` and `maxBytes`. */
+export interface Capacity {
+  readonly entries: number
+  readonly bytes: number
+}
+
 /** The estimated memory overhead of an entry, excluding its key and value. */
 export const ENTRY_BYTES = 96
 

@@ -4,10 +4,11 @@ import { HybridClock, msToNanos } from '#src/mesh/crdt/hlc.ts'
 import { createNode } from '#src/mesh/sdk/create-node.ts'
 import type { GossipNode } from '#src/mesh/sdk/gossip-node.ts'
 import { MemoryHub } from '#src/mesh/transport/memory.ts'
+import { DEFAULT_STATE_OPTIONS } from '#src/mesh/state/options.ts'
 import { PlayerBoard } from '#src/gossiper/player-board.ts'
 import { type PlayerForm, lastWriterForm, siblingsForm } from '#src/gossiper/player-form.ts'
 import { Scheduler } from '#src/lab/simulator/world/scheduler.ts'
-import { keep } from '#support/backend/score-samples.ts'
+import { keep, NOON } from '#support/backend/score-samples.ts'
 
 const NOON_MS = 1_700_000_000_000
 const TOO_FAR_MS = 120_000
@@ -24,7 +25,8 @@ interface Gossiper<V> {
 }
 
 /** Creates gossipers that are connected by a mesh and run on virtual time. */
-function createMesh<V>(defaultForm: PlayerForm<V>) {
+function createMesh<V>(defaultForm: PlayerForm<V>, maxBytes = DEFAULT_STATE_OPTIONS.limits.maxBytes) {
+  const state = { ...DEFAULT_STATE_OPTIONS, limits: { ...DEFAULT_STATE_OPTIONS.limits, maxBytes } }
   const scheduler = new Scheduler()
   const hub = new MemoryHub((run) => void scheduler.after(1, run))
   const timers = {
@@ -44,7 +46,7 @@ function createMesh<V>(defaultForm: PlayerForm<V>) {
     const send = transport.send.bind(transport)
     transport.send = (to, frame, priority) => void (link.isCut || send(to, frame, priority))
     const environment = { transport, timers, wallMs, clock, random: seededStream(7, name) }
-    const node = await createNode({ name, types: [form.type] }, environment)
+    const node = await createNode({ name, types: [form.type], engine: { state } }, environment)
     board.connect(node, wallNanos, () => {})
     node.join(['a:1'], { keepTrying: true }).catch(() => {})
     const update = (id: string, score: bigint) => void board.update(id, keep(score), wallNanos())
@@ -82,6 +84,37 @@ describe('player boards on a mesh', () => {
     await play(SETTLE_MS)
     expect([...b.board.ids()]).toEqual(['x'])
     expect(b.skipped).toEqual([expect.stringContaining('""'), expect.stringContaining('"line\\nbreak"')])
+  })
+
+  it('[GSP-2841] reject an update that a full node cannot replicate', async () => {
+    const { add, play } = createMesh(lastWriterForm, 300)
+    const [a, b] = [await add('a'), await add('b')]
+    const outcomes = ['x', 'y', 'z', 'x'].map((id) => a.board.update(id, keep(1n), NOON))
+    expect(outcomes).toMatchObject([{ ok: true }, { ok: true }, { ok: false, code: 'full' }, { ok: true }])
+    await play(SETTLE_MS)
+    expect([...a.board.ids()]).toEqual(['x', 'y'])
+    expect(b.board.text()).toBe(a.board.text())
+  })
+
+  it('[GSP-2841] replicate a saved player that did not fit, once there is room', async () => {
+    const { add, play } = createMesh(lastWriterForm, 400)
+    const [a, b] = [await add('a'), await add('b')]
+    const saved = (metadata: object) => ({ score: 1, timestamp: 1, metadata })
+    a.board.restore(JSON.stringify({ x: saved({ bio: 'x'.repeat(200) }), y: saved({}) }), NOON)
+    await play(SETTLE_MS)
+    expect([[...b.board.ids()], a.skipped]).toEqual([['x'], [expect.stringContaining('"y"')]])
+
+    b.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(b.board.state('y')?.score).toBe(1n)
+  })
+
+  it('[GSP-2841] reject an update after the node has left', async () => {
+    const { add } = createMesh(lastWriterForm)
+    const { node, board } = await add('a')
+    void node.leave()
+    expect(board.update('x', keep(1n), NOON)).toMatchObject({ ok: false, code: 'closed' })
+    expect(board.size).toBe(0)
   })
 
   it('[GSP-18] skip and name a player that they cannot decode', async () => {
