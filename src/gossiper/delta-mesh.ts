@@ -101,6 +101,10 @@ function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMes
       })
     case 'closed':
       return onFatal(`the node ${event.reason}`)
+    case 'oversized':
+      return log.warn("a player's siblings are too large to reach new nodes; update the player", {
+        key: event.key,
+      })
     case 'fault':
       return log.debug('received a malformed frame from a peer', { peer: event.from, reason: event.reason })
     case 'overload':

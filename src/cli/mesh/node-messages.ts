@@ -112,6 +112,10 @@ export function reportNodeProblems(node: GossipNode, onEnd: () => void): () => v
             ? `overload started (${event.what}): ${event.detail}`
             : `overload ended (${event.what})`,
         )
+      case 'oversized':
+        return printNotice(
+          `the merged value of "${printable(event.key)}" is too large to reach new members; shrink or delete it`,
+        )
       case 'stalled':
         return event.ms < REPORTED_STALL_MS
           ? undefined

@@ -223,6 +223,7 @@ export class GossipNode {
 
   /**
    * Updates a typed value. `change` receives the current value and returns the new one. Concurrent updates are merged.
+   * The limit of 32 KiB also applies to the merged value, and the node emits `oversized` if a merge exceeds it.
    */
   update<T>(key: string, type: ValueType<T>, change: (current: T | undefined, stamp: Stamp) => T): void {
     this.#runner.checkOpen()
@@ -517,6 +518,8 @@ export class GossipNode {
       }
       this.#watches.emit(change)
       this.#listeners.emit({ kind: 'change', ...change })
+      if (after?.isOversized && !before?.isOversized)
+        this.#listeners.emit({ kind: 'oversized', key, bytes: after.bytes.length })
     }
   }
 }

@@ -1,5 +1,6 @@
 import { compareBytes, decodeWith, encodeWith, MAX_STATE_BYTES, sameBytes } from '../crdt/encoding.ts'
 import { readNanos, writeNanos } from '../crdt/hlc.ts'
+import { MAX_VALUE_BYTES } from '../wire/limits.ts'
 import type { ValueType } from './value-types.ts'
 
 /** A value and its canonical encoding. */
@@ -11,6 +12,8 @@ interface EncodedValue {
 /** The merged value of a key, as readers see it. */
 export interface View extends EncodedValue {
   readonly type: ValueType<unknown>
+  /** True if the value does not fit in one entry, so that no node can adopt it when its writers depart. */
+  readonly isOversized: boolean
 }
 
 /**
@@ -125,7 +128,14 @@ export class Cell {
 
 export function mergeView(cell: Cell): View | undefined {
   const merged = mergeContributions(cell.all())
-  return merged?.content && { type: merged.type, ...merged.content }
+  return merged?.content && { type: merged.type, ...merged.content, isOversized: isOversized(merged) }
+}
+
+/** An ephemeral value is never adopted, so only each owner's part of it has to fit. */
+function isOversized(merged: Contribution): boolean {
+  const size = merged.content?.bytes.length ?? 0
+  if (merged.type.ephemeral || size + MAX_HEADER_BYTES <= MAX_VALUE_BYTES) return false
+  return size > MAX_VALUE_BYTES || encodeContribution(merged).length > MAX_VALUE_BYTES
 }
 
 export function sameView(a: View | undefined, b: View | undefined): boolean {
@@ -193,6 +203,8 @@ export function mergeValues(type: ValueType<unknown>, a: EncodedValue, b: Encode
 const VALUE = 0
 const VALUE_WITH_FLOOR = 1
 const MARKER = 2
+/** The most that an entry adds to its value: the kind, two timestamps and the length. */
+const MAX_HEADER_BYTES = 20
 
 export function encodeContribution({ type, stamp, floor, content }: Contribution): Uint8Array {
   if (type.ephemeral && content) return content.bytes
