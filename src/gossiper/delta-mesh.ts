@@ -105,6 +105,8 @@ function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMes
       return log.warn("a player's siblings are too large to reach new nodes; update the player", {
         key: event.key,
       })
+    case 'unreplicated':
+      return log.warn('no peer has confirmed the latest updates, so they are lost unless --data-dir is set')
     case 'fault':
       return log.debug('received a malformed frame from a peer', { peer: event.from, reason: event.reason })
     case 'overload':

@@ -116,6 +116,8 @@ export function reportNodeProblems(node: GossipNode, onEnd: () => void): () => v
         return printNotice(
           `the merged value of "${printable(event.key)}" is too large to reach new members; shrink or delete it`,
         )
+      case 'unreplicated':
+        return printNotice("no peer has confirmed this node's latest writes, so they may be lost")
       case 'stalled':
         return event.ms < REPORTED_STALL_MS
           ? undefined

@@ -16,6 +16,7 @@ import { type EngineConfig, MIN_FRAME_BYTES } from './config.ts'
 import type { Command, Effect, EngineStatus, Input, MeshEngine, MeshEvent } from './port.ts'
 import { AntiEntropy, PendingWants } from './anti-entropy.ts'
 import { BroadcastHistory } from './broadcast-history.ts'
+import { Confirmations } from './confirmations.ts'
 import { Joining } from './joining.ts'
 import { LimitedEvents } from './limited-events.ts'
 import { Requests } from './requests.ts'
@@ -29,6 +30,11 @@ import { Writes } from './writes.ts'
  * has responded.
  */
 const DISCOVERY_INTERVALS = 5
+/**
+ * During a handover, the delay between a delta and the next ping. Pings go ahead of queued frames, so an immediate ping
+ * would overtake the delta, and its ack would request the same entries again.
+ */
+const HANDOVER_GAP_MS = 2
 
 interface Identity {
   readonly name: string
@@ -58,6 +64,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
   readonly #requests: Requests
   readonly #limited: LimitedEvents
   readonly #writes: Writes
+  readonly #confirmations: Confirmations
   /** The time of the follow-up exchange with each peer. A follow-up sends data that did not fit in one frame. */
   readonly #followUps = new Map<string, number>()
   readonly #pendingWants = new PendingWants()
@@ -65,6 +72,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
   readonly #awaitedAcks = new BoundedMap<string, number>(MAX_MEMBERS)
   /** Set by the first join. Members found before this time are assumed to have joined earlier than this node. */
   #joiningUntilMs: number | undefined
+  #isHandingOver = false
   #leftMs = Number.POSITIVE_INFINITY
   #nowMs: number
 
@@ -88,7 +96,13 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
     const { table } = this.#membership
     const deps = { config, membership: this.#membership, state: this.#state, outbox, table, random }
     this.#rumors = new Rumors(deps)
-    this.#executor = new MembershipExecutor({ ...deps, rumors: this.#rumors, history: this.#history })
+    this.#confirmations = new Confirmations(deps)
+    this.#executor = new MembershipExecutor({
+      ...deps,
+      rumors: this.#rumors,
+      history: this.#history,
+      confirmations: this.#confirmations,
+    })
     this.#antiEntropy = new AntiEntropy(deps)
     this.#joining = new Joining({ ...deps, executor: this.#executor, rumors: this.#rumors })
     this.#requests = new Requests(deps)
@@ -136,6 +150,11 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
 
   entries(owner: string, prefix?: string): Iterable<Entry> {
     return this.#state.entries(owner, prefix)
+  }
+
+  /** Returns the version up to which a live peer is known to have this node's changes. */
+  confirmedVersion(): number {
+    return this.#confirmations.version
   }
 
   freeCapacity(): Capacity {
@@ -200,7 +219,11 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
         return this.#requests.start(nowMs, input)
       case 'reply':
         return this.#requests.reply(input)
+      case 'hand-over':
+        this.#isHandingOver = true
+        return this.#pingSome()
       case 'leave':
+        this.#isHandingOver = false
         if (this.#leftMs !== Number.POSITIVE_INFINITY) return
         this.#executor.perform(this.#membership.leave(nowMs))
         this.#leftMs = nowMs + this.#config.leaveMs
@@ -292,8 +315,11 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
     this.#outbox.send(sender.address, { type: 'ack', seq, incarnation, ...(digest && { digest }) }, true)
   }
 
-  #receiveAck(sender: MemberRow, { seq, incarnation, digest }: Ack): void {
+  #receiveAck(sender: MemberRow, ack: Ack): void {
+    const { seq, incarnation, digest } = ack
     const nowMs = this.#nowMs
+    this.#confirmations.recordAck(sender, ack)
+    if (this.#isHandingOver) this.#followUps.set(sender.name, nowMs + HANDOVER_GAP_MS)
     this.#awaitedAcks.delete(sender.name)
     this.#executor.perform(this.#membership.receiveAck(sender.name, seq, incarnation, nowMs))
     if (!digest) {

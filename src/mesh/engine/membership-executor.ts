@@ -3,12 +3,14 @@ import type { MergeOutcome } from '../membership/merge.ts'
 import { hash32 } from '../wire/hash32.ts'
 import type { MemberRow, Message } from '../wire/messages.ts'
 import type { BroadcastHistory } from './broadcast-history.ts'
+import type { Confirmations } from './confirmations.ts'
 import type { EngineDeps } from './deps.ts'
 import type { Rumors } from './rumors.ts'
 
 interface ExecutorDeps extends EngineDeps {
   readonly rumors: Rumors
   readonly history: BroadcastHistory
+  readonly confirmations: Confirmations
 }
 
 /** Executes commands from `Membership` by sending frames, updating replicated state and emitting events. */
@@ -71,7 +73,8 @@ export class MembershipExecutor {
   }
 
   #ping(target: string, seq: number): void {
-    const { membership, state } = this.#deps
+    const { membership, state, confirmations } = this.#deps
+    confirmations.recordPing(seq)
     const suspicion = membership.suspicionToSend(target)
     this.#sendTo(target, {
       type: 'ping',

@@ -65,6 +65,8 @@ export type Command =
       readonly ok: boolean
       readonly bytes: Uint8Array
     }
+  /** Sends this node's changes as fast as its peers acknowledge them, until the node leaves. */
+  | { readonly kind: 'hand-over' }
   | { readonly kind: 'leave' }
 
 export type MemberChange =

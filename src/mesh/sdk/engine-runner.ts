@@ -97,6 +97,10 @@ export class EngineRunner {
     return this.#deps.transport.address
   }
 
+  get isRunning(): boolean {
+    return this.#state === 'running'
+  }
+
   get rejectedInputs(): number {
     return this.#host.rejectedInputs
   }

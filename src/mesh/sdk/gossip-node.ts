@@ -42,6 +42,8 @@ export const DEFAULT_QUERY_TIMEOUT_MS = 5_000
 const ID_BYTES = 12
 /** The maximum number of times that a rejected node restarts with a higher generation. After that, the join fails. */
 const MAX_RESTARTS = 5
+/** How long a leaving node waits for a peer to confirm its writes. */
+const MAX_HANDOVER_MS = 3_000
 
 type MeshEventOf<K extends MeshEvent['kind']> = Extract<MeshEvent, { readonly kind: K }>
 
@@ -70,7 +72,7 @@ export interface WatchOptions {
 }
 
 export interface CloseOptions {
-  /** Notifies the other members before closing, so that they give this node the status `left` instead of `dead`. */
+  /** Calls `leave` first, so that a peer keeps this node's writes, and its status becomes `left` instead of `dead`. */
   readonly leave?: boolean
 }
 
@@ -90,8 +92,12 @@ export class GossipNode {
   readonly #layer: Partial<MutualTls>
   readonly #idPrefix = randomBytes(ID_BYTES).toString('hex')
   #ids = 0
+  readonly #arm: SetTimer
   #metadata: Metadata
   #restarts = 0
+  #leaving: Promise<void> | undefined
+  /** Set while a leaving node waits for a peer to confirm its writes. */
+  #endHandover: (() => void) | undefined
   #closing: Promise<void> | undefined
 
   constructor({ options, layer, wallMs, clock, onUnreachable, ...runner }: NodeDeps) {
@@ -99,6 +105,7 @@ export class GossipNode {
     const arm: SetTimer = (ms, fire) =>
       runner.timers.arm(ms, () => runGuarded({ reportError: onError }, fire))
     this.#name = name
+    this.#arm = arm
     this.#transport = runner.transport
     this.#layer = layer
     this.#metadata = metadata
@@ -226,14 +233,14 @@ export class GossipNode {
    * The limit of 32 KiB also applies to the merged value, and the node emits `oversized` if a merge exceeds it.
    */
   update<T>(key: string, type: ValueType<T>, change: (current: T | undefined, stamp: Stamp) => T): void {
-    this.#runner.checkOpen()
+    this.#checkWritable()
     checkKey(key)
     this.#keys.change(key, type, change)
   }
 
   /** Deletes a key on all nodes. Returns false if the key does not exist. */
   delete(key: string): boolean {
-    this.#runner.checkOpen()
+    this.#checkWritable()
     return this.#keys.delete(key)
   }
 
@@ -317,9 +324,13 @@ export class GossipNode {
 
   // --- shutdown
 
-  /** Notifies the other members that this node is leaving. Afterward, the node is read-only. */
+  /**
+   * Makes the node read-only, and notifies the other members that it is leaving. The node first waits up to 3 seconds
+   * for one peer to confirm that it has this node's shared keys, and emits `unreplicated` if none does.
+   */
   leave(): Promise<void> {
-    return this.#runner.leave()
+    this.#leaving ??= this.#leave()
+    return this.#leaving
   }
 
   /** Closes the node and rejects its pending joins and broadcasts. */
@@ -331,6 +342,37 @@ export class GossipNode {
     return this.close({ leave: true })
   }
 
+  /**
+   * Peers stop requesting a member's entries once it has left, and a large write is only sent on request. The node must
+   * therefore hand over its writes before it announces that it is leaving.
+   */
+  async #leave(): Promise<void> {
+    const mustHandOver = this.#runner.isRunning && !this.#isReplicated()
+    if (mustHandOver && this.#hasPeers()) await this.#handOver()
+    const isUnreplicated = mustHandOver && !this.#isReplicated()
+    const left = this.#runner.leave()
+    if (isUnreplicated) this.#listeners.emit({ kind: 'unreplicated' })
+    await left
+  }
+
+  async #handOver(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const disarm = this.#arm(MAX_HANDOVER_MS, resolve)
+    this.#endHandover = resolve
+    this.#runner.offer({ kind: 'hand-over' })
+    await promise
+    disarm()
+    this.#endHandover = undefined
+  }
+
+  #isReplicated(): boolean {
+    return this.#keys.isReplicatedAt(this.#runner.engine.confirmedVersion())
+  }
+
+  #hasPeers(): boolean {
+    return this.#runner.liveAddresses().length > 0
+  }
+
   #close(reason: string, leave: boolean): Promise<void> {
     this.#closing ??= this.#shutDown(reason, leave)
     return this.#closing
@@ -338,7 +380,8 @@ export class GossipNode {
 
   async #shutDown(reason: string, leave: boolean): Promise<void> {
     await this.#runner.flushed()
-    if (leave) await this.#runner.leave()
+    if (leave) await this.leave()
+    this.#endHandover?.()
     this.#keys.stop()
     const stopped = this.#runner.stop(reason)
     const error = new NodeClosedError(`the node "${this.name}" ${reason}`)
@@ -350,6 +393,12 @@ export class GossipNode {
   }
 
   // --- helpers
+
+  #checkWritable(): void {
+    this.#runner.checkOpen()
+    if (this.#endHandover)
+      throw new NodeClosedError(`the node "${this.name}" is leaving the mesh; write on another node`)
+  }
 
   #memberInfo(row: MemberRow): MemberInfo {
     const metadata = decodeMetadata(this.#runner.engine.get(row.name, META_KEY))
@@ -401,6 +450,7 @@ export class GossipNode {
 
   #handle(event: MeshEvent): void {
     this.#keys.handle(event)
+    if (this.#endHandover && (this.#isReplicated() || !this.#hasPeers())) this.#endHandover()
     switch (event.kind) {
       case 'member':
         return this.#member(event)

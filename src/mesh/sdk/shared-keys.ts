@@ -50,6 +50,7 @@ export interface SharedKeysOptions {
  */
 export class SharedKeys {
   readonly #options: SharedKeysOptions
+  readonly #types: ValueTypes
   readonly #values: SharedValues
   /** Live members, including this node. */
   readonly #live: Set<string>
@@ -66,13 +67,16 @@ export class SharedKeys {
   #disarm: (() => void) | undefined
   #isMaintenanceDue = false
   #unreportedRejections = 0
+  /** The version of this node's latest write that must outlast the node. */
+  #durableVersion = 0
 
   constructor(options: SharedKeysOptions) {
     const { self, types, clock = new HybridClock(), onUnreadable } = options
     this.#options = options
+    this.#types = new ValueTypes(types)
     this.#values = new SharedValues({
       self,
-      types: new ValueTypes(types),
+      types: this.#types,
       clock,
       onUnreadable,
       checkWrite: (write) => this.#checkFits(write),
@@ -112,6 +116,11 @@ export class SharedKeys {
     return this.#unwritten.size
   }
 
+  /** Whether a peer that has this node's changes up to `version` has all of its durable writes. */
+  isReplicatedAt(version: number): boolean {
+    return this.#reservations.size === 0 && version >= this.#durableVersion
+  }
+
   handle(event: MeshEvent): void {
     if (event.kind === 'entry') this.#entry(event.owner, event.entry)
     else if (event.kind === 'dropped') this.#dropped(event.owner, event.entries, event.why)
@@ -133,6 +142,7 @@ export class SharedKeys {
    * Rewrites this node's entries to a new engine. If a key has a pending write, that write wins because it is newer.
    */
   rewrite(entries: Iterable<Entry>): void {
+    this.#durableVersion = 0
     for (const { key, kind, type, bytes } of entries)
       if (kind === 'value') this.#write(this.#unwritten.get(key) ?? { key, kind, type, bytes })
   }
@@ -176,7 +186,8 @@ export class SharedKeys {
     this.#maintainSoon()
   }
 
-  #ownEntry({ key }: Entry): void {
+  #ownEntry({ key, kind, type, version }: Entry): void {
+    if (kind === 'value' && !this.#types.byId(type)?.ephemeral) this.#durableVersion = version
     const queued = this.#unwritten.get(key)
     if (queued && this.#isWritten(queued)) this.#reservations.release(key)
   }

@@ -117,6 +117,21 @@ describe('the mesh node of a server', () => {
     expect(onFrame).not.toHaveBeenCalled()
   })
 
+  it('[MESH-2844] closes in 500 ms of virtual time, even if no peer confirms its last broadcast', async () => {
+    const { mesh, clock, peer } = await openWithPeer(() => ({}))
+    await peer.close()
+    mesh.broadcast('last changes')
+
+    const onClosed = jest.fn()
+    void mesh.close().then(onClosed)
+    while (clock.nowMs < 500) {
+      clock.play(50)
+      await tick()
+    }
+    await tick()
+    expect(onClosed).toHaveBeenCalled()
+  })
+
   it('[CON-7] treats a malformed view from a member as no response', async () => {
     const { mesh } = await openWithPeer(() => null)
     expect(await mesh.queryViews()).toContainEqual({ name: PEER.name, members: {} })
