@@ -8,7 +8,7 @@ import { formatAddress } from '../mesh/transport/addresses.ts'
 import { FullExchange } from './full-exchange.ts'
 import { HttpFrames } from './http-frames.ts'
 import type { TlsIdentity } from '../platform/http/listen.ts'
-import { PeerClient } from './peer-client.ts'
+import { MAX_FULL_STATE_BYTES, PeerClient } from './peer-client.ts'
 import { lockFolder, PlayerJournal } from './player-journal.ts'
 import { createGossiperApp, listenForPlayers } from './app.ts'
 import { type GossiperAppDeps, wallNanos } from './router.ts'
@@ -149,6 +149,7 @@ async function openBoard({ config, runtime, lifecycle }: GossiperDeps, onSkipped
     actor: `${id}:${generation}`,
     form: FORMS[conflicts],
     clock: new HybridClock(msToNanos(maxDriftMs)),
+    ...(!config.delta && { maxStateBytes: MAX_FULL_STATE_BYTES }),
     onChanged: (player) => journal?.changed(player),
     onSkipped,
   })

@@ -6,7 +6,7 @@ import type { RandomStream } from '../base/rng.ts'
 import { sample } from '../mesh/membership/sample.ts'
 import type { Board } from './player-board.ts'
 import type { GossiperEvents } from './events.ts'
-import { type PeerResponse, PeerError, type PeerPort } from './peer-client.ts'
+import { MAX_GOSSIP_BYTES, type PeerResponse, PeerError, type PeerPort } from './peer-client.ts'
 import { wallNanos } from './router.ts'
 import { JSON_TYPE } from '../platform/http/headers.ts'
 
@@ -40,6 +40,8 @@ export class FullExchange {
    * peer from this set.
    */
   readonly #rejectingPeers = new Set<string>()
+  /** Peers whose exchanges fail because a state is too large, so that each failure is logged only once. */
+  readonly #oversizedPeers = new Set<string>()
   #loop: Promise<void> | undefined
 
   constructor(deps: FullExchangeDeps) {
@@ -86,6 +88,9 @@ export class FullExchange {
     const failed = (reason: string, detail: string) => this.#failed(peer, reason, detail, seconds())
     try {
       const sent = board.bytes()
+      // The peer would reject this body, and may close the connection before its response arrives.
+      if (sent.length > MAX_GOSSIP_BYTES)
+        return failed('too_large', `this node's state is larger than ${MAX_GOSSIP_BYTES} bytes`)
       events.gossipBytes('sent', sent.length)
       const response = await client.post(peer, sent, { 'content-type': JSON_TYPE }, CALL_DEADLINE_MS)
       if (this.#stop.signal.aborted) return
@@ -114,6 +119,7 @@ export class FullExchange {
       return 'rejected'
     }
     this.#rejectingPeers.delete(peer)
+    this.#oversizedPeers.delete(peer)
     if (!isUtf8(response.body)) return 'bad_response'
     const outcome = board.mergeResponse(UTF8_DECODER.decode(response.body), wallNanos(runtime))
     if (!outcome.ok) {
@@ -129,6 +135,12 @@ export class FullExchange {
     if (this.#stop.signal.aborted) return
     this.#deps.events.exchangeFailed(peer, reason, seconds)
     this.#deps.log.debug('gossip with a peer failed', { peer, reason, detail })
+    if (reason !== 'too_large' || this.#oversizedPeers.has(peer)) return
+    this.#oversizedPeers.add(peer)
+    this.#deps.log.warn('the state is too large to exchange with a peer; run every node with --delta', {
+      peer,
+      detail,
+    })
   }
 }
 

@@ -4,6 +4,11 @@ import type { TlsIdentity } from '../platform/http/listen.ts'
 
 /** The size limit for a gossip body. The full state of `MAX_PLAYERS` players fits if their IDs are short. */
 export const MAX_GOSSIP_BYTES = 16 * 1024 * 1024
+/**
+ * Without `--delta`, updates cannot grow the state beyond this size. It is below `MAX_GOSSIP_BYTES`, because several
+ * nodes can accept updates before they hear of each other's, and the merged state must still fit in one exchange.
+ */
+export const MAX_FULL_STATE_BYTES = 15 * 1024 * 1024
 
 export interface PeerResponse {
   readonly status: number

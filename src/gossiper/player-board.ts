@@ -23,6 +23,8 @@ export interface BoardOptions<V> {
   readonly form: PlayerForm<V>
   readonly clock: HybridClock
   readonly maxPlayers?: number
+  /** Updates cannot grow `bytes()` beyond this size. Merges can, because another node has acknowledged their players. */
+  readonly maxStateBytes?: number
   /** Called whenever a player is added or changed. */
   readonly onChanged?: (id: string) => void
   /**
@@ -71,6 +73,8 @@ export class PlayerBoard<V> {
   #publishingId: string | undefined
   /** Stored players that did not fit in the mesh node. Room returns when peers write the same players. */
   readonly #unpublished = new Set<string>()
+  /** The size of `bytes()`, kept up to date only if there is a limit. Each player adds a comma or the closing brace. */
+  #stateBytes = '{'.length
   #order: readonly string[] | undefined
   #text: string | undefined
   #bytes: Uint8Array | undefined
@@ -140,7 +144,7 @@ export class PlayerBoard<V> {
     const timestamp = known && known.timestamp >= now ? known.timestamp + 1n : now
     const state = { score, timestamp, ...(kept !== undefined && { metadata: kept }) }
     const value = this.#form.write(this.#players.get(id), this.#options.actor, state)
-    const error = this.#storageError(id, value) ?? this.#sizeError(value)
+    const error = this.#storageError(id, value) ?? this.#sizeError(value) ?? this.#stateSizeError(id, value)
     if (error !== undefined) return { ok: false, code: 'full', detail: describePlayer(id, error) }
 
     // Publish first, so that an update that the mesh cannot replicate changes nothing.
@@ -262,11 +266,28 @@ export class PlayerBoard<V> {
     return fits ? undefined : `would exceed the limit of ${MAX_PLAYER_BYTES} bytes`
   }
 
+  #stateSizeError(id: string, value: V): string | undefined {
+    const { maxStateBytes } = this.#options
+    if (maxStateBytes === undefined) return undefined
+    const growth = this.#growth(id, value)
+    if (growth <= 0 || this.#stateBytes + growth <= maxStateBytes) return undefined
+    return `would grow the state beyond the ${maxStateBytes} bytes that full-state gossip allows; run every node with --delta`
+  }
+
+  /** Returns how many bytes the state gains if the player gets this value. */
+  #growth(id: string, value: V): number {
+    const bytes = Buffer.byteLength(this.#form.toJson(value))
+    const current = this.playerJson(id)
+    if (current !== undefined) return bytes - Buffer.byteLength(current)
+    return Buffer.byteLength(`${JSON.stringify(id)}:,`) + bytes
+  }
+
   #skip(id: string, reason: string): undefined {
     this.#options.onSkipped?.(describePlayer(id, reason))
   }
 
   #put(id: string, value: V): void {
+    if (this.#options.maxStateBytes !== undefined) this.#stateBytes += this.#growth(id, value)
     if (!this.#players.has(id)) this.#order = undefined
     this.#text = undefined
     this.#bytes = undefined

@@ -1,7 +1,7 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { FullExchange } from '#src/gossiper/full-exchange.ts'
-import { type PeerResponse, PeerError, type PeerPort } from '#src/gossiper/peer-client.ts'
+import { MAX_GOSSIP_BYTES, type PeerResponse, PeerError, type PeerPort } from '#src/gossiper/peer-client.ts'
 import { noGossiperEvents } from '#support/no-events.ts'
 import { manualRuntime } from '#support/manual-runtime.ts'
 import { NOON, keep, plainBoard } from '#support/backend/score-samples.ts'
@@ -66,6 +66,35 @@ describe('full-state gossip', () => {
       await exchange.stop()
     },
   )
+
+  it('[GSP-2846] warns once if its own state is too large to send', async () => {
+    const { exchange, board, calls, failures, warnings } = loop({ peers: ['a:1'] })
+    jest.spyOn(board, 'bytes').mockReturnValue(new Uint8Array(MAX_GOSSIP_BYTES + 1))
+    await exchange.round()
+    await exchange.round()
+    expect([calls.length, failures]).toEqual([0, ['too_large', 'too_large']])
+    expect(warnings).toEqual([expect.stringContaining('--delta')])
+  })
+
+  it("[GSP-2846] warns once if a peer's state is too large, and again only after a successful exchange", async () => {
+    let isTooLarge = true
+    const { exchange, warnings } = loop({
+      peers: ['a:1'],
+      async post() {
+        if (isTooLarge) throw new PeerError('too_large', 'the response is too large')
+        return createResponse('{}')
+      },
+    })
+    await exchange.round()
+    await exchange.round()
+    expect(warnings).toEqual([expect.stringContaining('--delta')])
+
+    isTooLarge = false
+    await exchange.round()
+    isTooLarge = true
+    await exchange.round()
+    expect(warnings).toHaveLength(2)
+  })
 
   it('[GSP-16] counts a response that is not valid UTF-8 as a peer failure', async () => {
     const { exchange, failures, errors } = loop({
