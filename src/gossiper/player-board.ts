@@ -23,7 +23,7 @@ export interface BoardOptions<V> {
   readonly form: PlayerForm<V>
   readonly clock: HybridClock
   readonly maxPlayers?: number
-  /** Updates cannot grow `bytes()` beyond this size. Merges can, because another node has acknowledged their players. */
+  /** Updates cannot grow `bytes()` beyond this size. Merges can, because a peer has acknowledged their players. */
   readonly maxStateBytes?: number
   /** Called whenever a player is added or changed. */
   readonly onChanged?: (id: string) => void
@@ -271,7 +271,7 @@ export class PlayerBoard<V> {
     if (maxStateBytes === undefined) return undefined
     const growth = this.#growth(id, value)
     if (growth <= 0 || this.#stateBytes + growth <= maxStateBytes) return undefined
-    return `would grow the state beyond the ${maxStateBytes} bytes that full-state gossip allows; run every node with --delta`
+    return `would grow the state beyond its limit of ${maxStateBytes} bytes; run every node with --delta`
   }
 
   /** Returns how many bytes the state gains if the player gets this value. */
