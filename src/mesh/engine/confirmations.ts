@@ -33,7 +33,7 @@ export class Confirmations {
 
   recordAck(peer: MemberRow, { seq, digest }: Ack): void {
     const { self, generation } = this.#deps.state
-    // An ack has no digest if the peer's hash matched, which means that the peer had all that this node had at the ping.
+    // An ack without a digest means that the peer had everything that this node had when it sent the ping.
     const version = digest
       ? digest.rows.find((row) => row.name === self && row.generation === generation)?.max
       : this.#pinged.get(seq)

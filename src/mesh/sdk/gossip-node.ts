@@ -369,8 +369,9 @@ export class GossipNode {
     return this.#keys.isReplicatedAt(this.#runner.engine.confirmedVersion())
   }
 
+  /** Dead members count, because a long burst of writes can block this node until it wrongly declares them dead. */
   #hasPeers(): boolean {
-    return this.#runner.liveAddresses().length > 0
+    return this.#runner.engine.members().some(({ name, status }) => name !== this.name && status !== 'left')
   }
 
   #close(reason: string, leave: boolean): Promise<void> {

@@ -36,6 +36,20 @@ describe('a node that leaves', () => {
     expect(b.node.keys()).toHaveLength(10)
   })
 
+  it('[MESH-2843] waits for a peer that it has wrongly declared dead', async () => {
+    const { addPair, play, measure } = virtualMesh()
+    const [a, b] = await addPair()
+    b.link.isCut = true
+    await play(15_000)
+    expect(a.node.stats().members.dead).toBe(1)
+    b.link.isCut = false
+    setMany(a.node, 200)
+
+    await measure(a.node.leave())
+    expect(b.node.keys()).toHaveLength(200)
+    expect(a.eventsOf('unreplicated')).toEqual([])
+  })
+
   it('[MESH-2843] reports its writes if no peer confirms them in time', async () => {
     const { addPair, measure } = virtualMesh({ preset: 'lan' })
     const [a] = await addPair()
