@@ -191,7 +191,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
   ],
   too_many_players: [
     'A [gossiper](../gossip/gossiper.md) has reached its limit on players or on their total size.',
-    'Update only existing players, without making them larger. If the error names `--delta`, set that flag on every node.',
+    'Update only existing players, and do not enlarge them. If the error names `--delta`, set it on every node.',
   ],
   too_many_streams: [
     'A [mesh node](../gossip/mesh.md) has too many open event streams.',
@@ -269,7 +269,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     "The server has not loaded your login service's public keys yet.",
     'Retry. If the error persists, check that the server can reach the URL in `PLAYER_KEY`.',
   ],
-  node_closed: ['The [mesh node](../gossip/mesh.md) is stopping.', 'Use another node.'],
+  node_closed: ['The [mesh node](../gossip/mesh.md) or gossiper is stopping.', 'Use another node.'],
 }
 
 /** The codes that no HTTP response has. */
