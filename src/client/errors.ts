@@ -48,11 +48,11 @@ export function withLimit(error: GamemeshError, limit: string | undefined): Game
   return Object.assign(error, { limit })
 }
 
-/** Omits the message of the last error, which can say that nothing was changed. That holds only for its own attempt. */
+/** Returns an `outcome_unknown` error. It omits the last error's message, which can say that nothing was changed. */
 export function outcomeUnknown(last: GamemeshError): GamemeshError {
   if (last.code === 'outcome_unknown') return last
 
-  const message = `The request may have taken effect, although it failed with ${last.code}.`
+  const message = `The request may have taken effect. Its last attempt failed with ${last.code}.`
   return withLimit(errorWithCause('outcome_unknown', message, last), last.limit)
 }
 

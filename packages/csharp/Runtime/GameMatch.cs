@@ -823,7 +823,7 @@ namespace Gamemesh
         {
             ThrowIfRestored();
             var requestedAtMs = Time.NowMs;
-            var response = await _api.SendMatchCallAsync(call, cancellation);
+            var response = await _api.SendTrackedAsync(call, cancellation);
             Apply(new MatchSnapshot(response), requestedAtMs);
         }
 

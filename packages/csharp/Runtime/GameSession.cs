@@ -310,7 +310,7 @@ namespace Gamemesh
                     // A player who leaves has no reason to wait for a reconnect.
                     var api = _api with { Connection = null };
                     var call = new Call("POST", "/game/exit", new ExitRequest(Id));
-                    var response = await api.SendAsync(call, cancellationToken);
+                    var response = await api.SendTrackedAsync(call, cancellationToken);
                     EndWithStatus(new SessionSnapshot(response));
                 }
 

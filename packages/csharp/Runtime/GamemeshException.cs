@@ -73,9 +73,9 @@ namespace Gamemesh
             && Status is null or >= 500 or 408 or 429;
 
         /// <summary>
-        /// True if the server has changed nothing, and wants the client to try again later.
+        /// True for a temporary rejection that says that its attempt has changed nothing.
         /// </summary>
-        internal bool IsPostponed => IsTemporary && Status switch
+        internal bool ReportsNoChange => IsTemporary && Status switch
         {
             429 => true,
             503 => Code is not ("outcome_unknown" or "shutting_down" or "unexpected_response"),
@@ -83,12 +83,12 @@ namespace Gamemesh
         };
 
         /// <summary>
-        /// Omits this error's message, which can say that nothing was changed. That holds only for
-        /// its own attempt.
+        /// Returns an <c>outcome_unknown</c> error. It omits this error's message, which can say
+        /// that nothing was changed.
         /// </summary>
         internal GamemeshException ToOutcomeUnknown()
         {
-            var message = $"The request may have taken effect, although it failed with {Code}.";
+            var message = $"The request may have taken effect. Its last attempt failed with {Code}.";
             return new GamemeshException("outcome_unknown", message, this) { Limit = Limit };
         }
 

@@ -198,8 +198,8 @@ export class ClusterStats {
   }
 
   /**
-   * Leaves out a server that has stopped responding, even if its last report is recent. Its players have already
-   * moved, so their matches would count twice.
+   * Leaves out a server that has stopped responding, even if its last report is recent. Its players may already
+   * have moved, and their matches would then count twice.
    */
   #currentReports() {
     const alive = new Set(

@@ -203,7 +203,7 @@ export function problemCode(error: unknown): ProblemCode {
 /**
  * Suppose that Ann joins a lobby, and the store fails after her ticket is written but before she is seated. The call
  * that failed has changed nothing, but her request has, so its 503 must not promise otherwise. `shutting_down` makes no
- * such promise. Neither does `match_unsupported`, which names a remedy that a retry cannot replace.
+ * such promise. `match_unsupported` is kept, because it tells the operator to upgrade.
  */
 function codeAfterWrite(code: ProblemCode): ProblemCode {
   if (code === 'shutting_down' || code === 'match_unsupported') return code
@@ -228,7 +228,8 @@ export function toProblem(error: unknown, requestId: string, hasWritten = false)
   const { detail, retryAfterSeconds: defaultSeconds } = problemKind(code)
   const { retryAfterSeconds = defaultSeconds, limit }: ErrorMembers =
     error instanceof OperatingError ? error : {}
-  const rejection = error instanceof RequestRejectedError ? error : undefined
+  // The message of a replaced code could say that nothing was changed.
+  const rejection = error instanceof RequestRejectedError && code === error.code ? error : undefined
   return {
     headers: {
       ...(retryAfterSeconds !== undefined && { 'retry-after': String(retryAfterSeconds) }),

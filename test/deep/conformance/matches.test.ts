@@ -7,6 +7,7 @@ import type { AllocationRequest } from '#src/backend/matches/ports.ts'
 import type { Match } from '#src/client/index.ts'
 import type { FaultyProxy } from '#support/e2e/faulty-proxy.ts'
 import { isMoveResponse } from '#support/e2e/websocket-frames.ts'
+import { callApi } from '#support/call-api.ts'
 import { eventually } from '#support/eventually.ts'
 import { LARGE_QUEUE, SECRET_RULES } from '#support/queues.ts'
 import type { View } from '#support/secret-rules.ts'
@@ -293,6 +294,39 @@ scenario(
     await expect(other.call('play', { queue: 'secret-duel', pool: other.userId })).rejects.toMatchObject({
       code: 'store_unavailable',
     })
+  },
+)
+
+scenario(
+  '[CLIENT-2802] Lost response: an exit, and a search that has changed a ticket, report an unknown outcome',
+  async (context) => {
+    const { network, player } = await startMatch(context, 'secret-duel', onlyServer)
+    const unavailable = { status: 503, body: { code: 'store_unavailable' }, retryAfterSeconds: 600 }
+    const unknown = { code: 'outcome_unknown' }
+
+    network.loseResponse('/exit', () => network.editResponses(() => unavailable))
+    await expect(player.call('exit')).rejects.toMatchObject(unknown)
+    network.editResponses(undefined)
+
+    const searcher = await context.join(network.url)
+    const search = searcher.call('play', { queue: 'secret-duel', pool: searcher.userId })
+    const target = searcher.lastId
+    await eventually(
+      'the ticket exists',
+      async () => (await onlyServer.get(`players/${searcher.userId}/ticket`)).number,
+    )
+    network.editResponses((response) => (response.path.includes('/ticket?number=') ? unavailable : response))
+    await searcher.call('cancel', { target })
+    await expect(search).rejects.toMatchObject(unknown)
+
+    // The client deletes a ticket for another pool, and its own ticket then gets the 503.
+    const switcher = await context.join(network.url)
+    const ticket = `PUT /game/players/${switcher.userId}/ticket`
+    await callApi(onlyServer, ticket, { queue: 'secret-duel', pool: `old-${switcher.userId}` })
+    network.editResponses((response) => (response.status === 201 ? unavailable : response))
+    await expect(
+      switcher.call('play', { queue: 'secret-duel', pool: switcher.userId }),
+    ).rejects.toMatchObject(unknown)
   },
 )
 

@@ -364,7 +364,7 @@ it.each(['leave', 'move'] as const)(
 
     expect(await failure).toMatchObject({
       code: 'outcome_unknown',
-      message: 'The request may have taken effect, although it failed with store_unavailable.',
+      message: 'The request may have taken effect. Its last attempt failed with store_unavailable.',
     })
   },
 )

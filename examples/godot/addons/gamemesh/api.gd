@@ -84,11 +84,11 @@ func request(
 			break
 
 		# A rejection says that nothing was changed, but that holds only for its own attempt.
-		var is_postponed: bool = (
+		var reports_no_change: bool = (
 			attempt.status == 429
 			or (attempt.status == 503 and response.code not in INCONCLUSIVE_CODES)
 		)
-		if not is_postponed:
+		if not reports_no_change:
 			may_have_taken_effect = true
 
 		# If all players of a busy server tried the next one, they would overload that one too.
@@ -97,7 +97,7 @@ func request(
 		var retry_after := attempt.retry_after_seconds() * randf_range(1.0, 1.5)
 		var wait := maxf(backoff_seconds(failures), retry_after)
 		if now() + wait > deadline:
-			if may_have_taken_effect and is_postponed and _changes_ticket_or_match(method, path):
+			if may_have_taken_effect and reports_no_change and _is_tracked(method, path):
 				var detail := "The request may have taken effect."
 				response = GamemeshResponse.failure("outcome_unknown", detail)
 			break
@@ -107,9 +107,9 @@ func request(
 	return response
 
 
-func _changes_ticket_or_match(method: HTTPClient.Method, path: String) -> bool:
-	var is_ticket_or_match := path.contains("/ticket") or path.begins_with("/game/matches/")
-	return is_ticket_or_match and method != HTTPClient.METHOD_GET
+## A failed start or login keeps its error, which says why the player cannot get in.
+func _is_tracked(method: HTTPClient.Method, path: String) -> bool:
+	return method != HTTPClient.METHOD_GET and path not in ["/game/start", "/game/guests"]
 
 
 func _attempt(

@@ -75,25 +75,26 @@ namespace Gamemesh.Internal
                 cancellation);
 
         /// <summary>
-        /// Sends a call for a ticket or a match. Suppose that Ann's ticket is stored, but the
-        /// response is lost, and every retry gets <c>store_unavailable</c>. With that code, her
-        /// game would assume that she is not in the queue, and she could lose a match without
-        /// seeing it. The call therefore fails with <c>outcome_unknown</c>.
+        /// Sends a call, and tracks whether an attempt may have taken effect. Suppose that Ann's
+        /// ticket is stored, but the response is lost, and every retry gets
+        /// <c>store_unavailable</c>. With that code, her game would assume that she is not in the
+        /// queue, and she could lose a match without seeing it. The call therefore fails with
+        /// <c>outcome_unknown</c>.
         /// </summary>
-        public async Task<Json> SendMatchCallAsync(Call call, CancellationToken cancellation)
+        public async Task<Json> SendTrackedAsync(Call call, CancellationToken cancellation)
         {
             var mayHaveTakenEffect = false;
             if (call.Method != "GET")
             {
-                call.OnFailure = error =>
-                    mayHaveTakenEffect |= error.IsTemporary && !error.IsPostponed;
+                call.OnFailure += error =>
+                    mayHaveTakenEffect |= error.IsTemporary && !error.ReportsNoChange;
             }
 
             try
             {
                 return await SendAsync(call, cancellation);
             }
-            catch (GamemeshException error) when (mayHaveTakenEffect && error.IsPostponed)
+            catch (GamemeshException error) when (mayHaveTakenEffect && error.ReportsNoChange)
             {
                 throw error.ToOutcomeUnknown();
             }

@@ -320,7 +320,15 @@ namespace Gamemesh.Internal
 
             if (cancellation.IsCancellationRequested)
             {
-                await DeleteAsync(number);
+                try
+                {
+                    await DeleteAsync(number);
+                }
+                catch (GamemeshException error) when (error.ReportsNoChange)
+                {
+                    // The ticket that this call has created keeps waiting.
+                    throw error.ToOutcomeUnknown();
+                }
             }
 
             var isLatest = _ticket.Number == number;
@@ -400,9 +408,17 @@ namespace Gamemesh.Internal
                 // The server accepts the open ticket's number only for an identical request.
                 var number = open != null && retries == 0 ? open.Number : last.Number + 1;
                 var attempt = new Attempt(number, open, CanRetry: retries < MaxRetries);
-                if (await CreateTicketAsync(spec, attempt, cancellation) is Outcome outcome)
+                try
                 {
-                    return outcome;
+                    if (await CreateTicketAsync(spec, attempt, cancellation) is Outcome outcome)
+                    {
+                        return outcome;
+                    }
+                }
+                catch (GamemeshException error) when (retries > 0 && error.ReportsNoChange)
+                {
+                    // An earlier attempt may have deleted the player's previous ticket.
+                    throw error.ToOutcomeUnknown();
                 }
 
                 last = _ticket;
@@ -515,7 +531,7 @@ namespace Gamemesh.Internal
             var requestedAtMs = Time.NowMs;
             try
             {
-                var ticket = new TicketSnapshot(await _api.SendMatchCallAsync(call, cancellation));
+                var ticket = new TicketSnapshot(await _api.SendTrackedAsync(call, cancellation));
                 Apply(ticket, requestedAtMs);
                 return ticket;
             }

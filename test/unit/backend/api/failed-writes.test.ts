@@ -5,6 +5,7 @@ import { RegionHealth } from '#src/backend/regions/failover/region-health.ts'
 import { LimitError } from '#src/backend/admission/admission.ts'
 import { StoreUnavailableError } from '#src/backend/storage/errors.ts'
 import { silentLogger } from '#src/base/logger-port.ts'
+import { RequestRejectedError } from '#src/platform/http/problems.ts'
 import { fixture, get, SESSION_ID } from '#support/backend/api-fixture.ts'
 import { ALICE, BOB, OPERATOR } from '#support/backend/match-fixture.ts'
 import { FailingStoreServer, type Outcome } from './failing-store-server.ts'
@@ -267,6 +268,7 @@ it('[HTTP-2800] a request that a limit rejects after a write reports that limit,
   })
 
   expect(body).toMatchObject({ code: 'outcome_unknown', limit: 'write_conflicts' })
+  expect(body['detail']).not.toMatch(/nothing was changed/i)
   expect(server.lines.filter(({ message }) => message === 'request failed')).toEqual([])
 })
 
@@ -281,4 +283,16 @@ it("[HTTP-2800] a change in a match's queue counts as a write of its request, an
 
   await matches.end(matchId, { kind: 'operator' }, 'null', context)
   expect(context.deadline.hasWritten).toBe(true)
+})
+
+it('[HTTP-2800] a stopping server keeps its code after a write, so that the client tries another server', async () => {
+  const server = await FailingStoreServer.start()
+  server.failAt('write', new RequestRejectedError('shutting_down', 'the server is stopping'))
+
+  const { body } = await server.send(OPERATOR, 'PUT /game/players/alice', {
+    score: 1,
+    protected_metadata: {},
+  })
+
+  expect(body['code']).toBe('shutting_down')
 })
