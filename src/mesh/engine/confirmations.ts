@@ -3,7 +3,7 @@ import { isLive } from '../membership/member-table.ts'
 import type { Ack, MemberRow } from '../wire/messages.ts'
 import type { EngineDeps } from './deps.ts'
 
-/** An ack for an older ping confirms nothing, which only delays the confirmation until the next ack. */
+/** An ack for an evicted ping confirms nothing, which only delays the confirmation until the next ack. */
 const MAX_TRACKED_PINGS = 64
 
 /** Tracks how many of this node's own changes are known to be on a live peer. Ordinary acks carry that information. */

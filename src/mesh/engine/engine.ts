@@ -208,7 +208,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
       case 'delete':
         return this.#writes.write(input, nowMs)
       case 'writes-rejected':
-        return this.#writes.recordRejected(input.count, nowMs)
+        return this.#writes.recordRejected(input.count, nowMs, input.detail)
       case 'broadcast': {
         const { id, name, bytes, ttl } = input
         if (ttl === undefined) return this.#writes.broadcast(id, name, bytes, nowMs)

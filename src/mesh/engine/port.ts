@@ -37,8 +37,8 @@ export type Command =
   | { readonly kind: 'set-routes'; readonly addresses: readonly string[] }
   | { readonly kind: 'set'; readonly key: string; readonly type: number; readonly bytes: Uint8Array }
   | { readonly kind: 'delete'; readonly key: string }
-  /** Reports writes that the caller rejected because the write queue was full. They count as an overload. */
-  | { readonly kind: 'writes-rejected'; readonly count: number }
+  /** Reports writes that the caller rejected, which count as an overload. The default reason is a full write queue. */
+  | { readonly kind: 'writes-rejected'; readonly count: number; readonly detail?: string }
   /**
    * Broadcasts an event. Without `ttl`, all live nodes receive the event reliably. With `ttl`, delivery is best effort,
    * and the event travels at most `ttl` hops.

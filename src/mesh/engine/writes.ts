@@ -38,9 +38,9 @@ export class Writes {
     if (!this.#waiting.add(write)) this.recordRejected(1, nowMs)
   }
 
-  recordRejected(count: number, nowMs: number): void {
+  recordRejected(count: number, nowMs: number, detail?: string): void {
     this.#overload.reject(
-      `the write queue is full (${this.#deps.config.maxWaitingWrites} keys)`,
+      detail ?? `the write queue is full (${this.#deps.config.maxWaitingWrites} keys)`,
       nowMs,
       count,
     )

@@ -187,11 +187,14 @@ export class GossipNode {
     return this.#runner.engine.members().map((row) => this.#memberInfo(row))
   }
 
-  /** Merges fields into this node's metadata, such as its readiness, zone or version. */
+  /**
+   * Merges fields into this node's metadata, such as its readiness, zone or version. Throws a `NodeFullError` if the
+   * metadata does not fit on this node.
+   */
   describe(metadata: Metadata): void {
-    this.#runner.checkOpen()
+    this.#checkWritable()
     const merged = { ...this.#metadata, ...metadata }
-    encodeMetadata(merged)
+    this.#keys.checkFits({ key: META_KEY, kind: 'value', type: 0, bytes: encodeMetadata(merged) })
     this.#metadata = merged
     this.#publishMetadata()
   }
@@ -259,9 +262,12 @@ export class GossipNode {
 
   // --- messages
 
-  /** Sends a message to all other members. Resolves once the message is sent, without waiting for delivery. */
+  /**
+   * Sends a message to all other members. Resolves once the message is sent, without waiting for delivery. Without a
+   * `ttl`, rejects with an `OverloadedError` if this node is full.
+   */
   async broadcast(name: string, body?: Body, { ttl }: BroadcastOptions = {}): Promise<void> {
-    this.#runner.checkOpen()
+    this.#checkWritable()
     checkName(name, 'broadcast')
     if (ttl !== undefined && !(Number.isInteger(ttl) && ttl >= 0 && ttl <= MAX_TTL))
       throw new RangeError(`ttl must be an integer from 0 to ${MAX_TTL}, got ${ttl}`)
@@ -343,13 +349,14 @@ export class GossipNode {
   }
 
   /**
-   * Peers stop requesting a member's entries once it has left, and a large write is only sent on request. The node must
-   * therefore hand over its writes before it announces that it is leaving.
+   * Peers stop pinging a member once it has left, and a large write is only sent on request. The node must therefore
+   * hand over its writes before it announces that it is leaving.
    */
   async #leave(): Promise<void> {
+    const hasAdoptedAll = !this.#runner.isRunning || this.#keys.adoptAll()
     const mustHandOver = this.#runner.isRunning && !this.#isReplicated()
     if (mustHandOver && this.#hasPeers()) await this.#handOver()
-    const isUnreplicated = mustHandOver && !this.#isReplicated()
+    const isUnreplicated = !hasAdoptedAll || (mustHandOver && !this.#isReplicated())
     const left = this.#runner.leave()
     if (isUnreplicated) this.#listeners.emit({ kind: 'unreplicated' })
     await left

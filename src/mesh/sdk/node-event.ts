@@ -46,8 +46,8 @@ export type NodeEvent =
   | { readonly kind: MemberEventKind; readonly member: MemberInfo }
   | ({ readonly kind: 'change' } & KeyChange)
   /**
-   * Concurrent writes have merged into a value above the limit of 32 KiB. After its writers depart, the value no longer
-   * reaches new members. Shrink or delete the key.
+   * Concurrent writes have merged into a value above the limit of 32 KiB. After its writers leave or die, the value no
+   * longer reaches new members. Shrink or delete the key.
    */
   | { readonly kind: 'oversized'; readonly key: string; readonly bytes: number }
   /** A low-level change to one owner's copy of a key. Use `change` events for the merged value. */

@@ -79,7 +79,7 @@ export class SharedKeys {
       types: this.#types,
       clock,
       onUnreadable,
-      checkWrite: (write) => this.#checkFits(write),
+      checkWrite: (write) => this.checkFits(write),
     })
     this.#live = new Set([self])
   }
@@ -116,8 +116,20 @@ export class SharedKeys {
     return this.#unwritten.size
   }
 
+  /** Throws a `NodeFullError` if the write does not fit in this node's key space. */
+  checkFits(write: SharedWrite): void {
+    if (this.#fits(write)) return
+    throw new NodeFullError(
+      `"${write.key}" was not written, because this node has reached its limit on bytes or keys; ` +
+        'write on another node, or shrink the values that this node wrote. ' +
+        'Deleting a key frees the bytes of its value, but the key counts for about 25 more hours',
+    )
+  }
+
   /** Whether a peer that has this node's changes up to `version` has all of its durable writes. */
   isReplicatedAt(version: number): boolean {
+    // A reservation ends as soon as the engine applies its write. `#unwritten` keeps that write until the next
+    // maintenance, which would delay a leave by up to a second.
     return this.#reservations.size === 0 && version >= this.#durableVersion
   }
 
@@ -149,8 +161,7 @@ export class SharedKeys {
 
   /** Retries pending writes and adopts the values of departed members. Returns true if more work may remain. */
   maintain(): boolean {
-    for (const name of this.#late) if (!this.#live.has(name)) this.#orphan(name)
-    this.#late.clear()
+    this.#orphanLateEntries()
     for (const write of this.#unwritten.values()) {
       // Repeating a write that the engine has since applied would use up its rate limit and its queue.
       if (this.#isWritten(write)) this.#markWritten(write.key)
@@ -165,9 +176,41 @@ export class SharedKeys {
       adopted.set(departed, known)
       return known
     }
-    const outcome = this.#values.maintain(this.#wallNanos(), isAdoptedHere)
+    return this.#maintainValues(isAdoptedHere).written > 0
+  }
+
+  /**
+   * Adopts every orphan, even if another node is designated to adopt it. That node may have just joined, so a leaving
+   * node can have the only copy. Returns false if some orphans do not fit.
+   */
+  adoptAll(): boolean {
+    this.#orphanLateEntries()
+    for (;;) {
+      const { written, skipped } = this.#maintainValues(() => true)
+      if (written === 0) return skipped === 0
+    }
+  }
+
+  /** Skips adoptions that do not fit. They would otherwise fill the write queue, which blocks even deletions. */
+  #maintainValues(isAdoptedHere: (departed: string) => boolean): { written: number; skipped: number } {
+    let skipped = 0
+    const outcome = this.#values.maintain(this.#wallNanos(), isAdoptedHere, (adoption) => {
+      const fits = this.#fits(adoption)
+      if (fits) this.#reservations.reserve(adoption.key, this.#growth(adoption))
+      else skipped++
+      return fits
+    })
     this.#perform(outcome)
-    return outcome.writes.length > 0
+    if (skipped > 0) {
+      const detail = 'this node is too full to take over the values of a member that left or died'
+      this.#options.command({ kind: 'writes-rejected', count: skipped, detail })
+    }
+    return { written: outcome.writes.length, skipped }
+  }
+
+  #orphanLateEntries(): void {
+    for (const name of this.#late) if (!this.#live.has(name)) this.#orphan(name)
+    this.#late.clear()
   }
 
   #expireDeparted(): void {
@@ -260,13 +303,9 @@ export class SharedKeys {
     return { entries: 0, bytes: Math.max(0, write.bytes.length - stored.bytes.length) }
   }
 
-  #checkFits(write: SharedWrite): void {
+  #fits(write: SharedWrite): boolean {
     const free = this.#options.freeCapacity?.()
-    if (free === undefined || this.#reservations.fits(write.key, this.#growth(write), free)) return
-    throw new NodeFullError(
-      `"${write.key}" was not written, because this node has reached its limit on replicated data; ` +
-        'delete or shrink keys that this node wrote, or write on another node',
-    )
+    return free === undefined || this.#reservations.fits(write.key, this.#growth(write), free)
   }
 
   #isWritten({ key, kind, type, bytes }: SharedWrite): boolean {

@@ -21,7 +21,7 @@ import type { ValueType, ValueTypes } from './value-types.ts'
  * values could reappear.
  */
 const DEFAULT_MARKER_GRACE_NANOS = 86_400_000_000_000n
-/** The maximum number of writes per `maintain` call. The next call continues with the rest. */
+/** The maximum number of writes and skipped adoptions per `maintain` call. The next call continues with the rest. */
 export const MAX_MAINTENANCE_WRITES = 1000
 
 interface SharedValuesOptions {
@@ -195,16 +195,31 @@ export class SharedValues {
   /**
    * Applies deferred entries, adopts orphans, and deletes redundant entries. `isAdoptedHere` selects the departed
    * owners whose orphans this node adopts. Call this method periodically and whenever an owner departs.
+   *
+   * If `reserve` returns false, the adoption is skipped. The orphan remains readable, and a later call retries it.
    */
-  maintain(wallNanos: bigint, isAdoptedHere: (departedOwner: string) => boolean): SharedOutcome {
+  maintain(
+    wallNanos: bigint,
+    isAdoptedHere: (departedOwner: string) => boolean,
+    reserve: (adoption: SharedWrite) => boolean = () => true,
+  ): SharedOutcome {
     const due = this.#early.due((stamp) => this.#clock.accepts(stamp, wallNanos))
     const changes = due.flatMap(({ owner, entry }) => this.apply(owner, entry, wallNanos))
     const writes: SharedWrite[] = []
     // Iterate over a copy, because the loop modifies the set.
     const keys = [...this.#keysToMaintain]
+    let skipped = 0
+    const reserveOrSkip = (adoption: SharedWrite): boolean => {
+      if (reserve(adoption)) return true
+      skipped++
+      // Move the key to the end, so that the next call reaches the keys behind it.
+      this.#keysToMaintain.delete(adoption.key)
+      this.#keysToMaintain.add(adoption.key)
+      return false
+    }
     for (const key of keys) {
-      if (writes.length >= MAX_MAINTENANCE_WRITES) break
-      writes.push(...this.#maintainKey(key, wallNanos, isAdoptedHere))
+      if (writes.length + skipped >= MAX_MAINTENANCE_WRITES) break
+      writes.push(...this.#maintainKey(key, wallNanos, isAdoptedHere, reserveOrSkip))
     }
     return { changes, writes }
   }
@@ -213,6 +228,7 @@ export class SharedValues {
     key: string,
     wallNanos: bigint,
     isAdoptedHere: (owner: string) => boolean,
+    reserve: (adoption: SharedWrite) => boolean,
   ): readonly SharedWrite[] {
     this.#updateCell(key, (cell) => cell.dropCoveredOrphans())
     const cell = this.#cells.get(key)
@@ -222,13 +238,15 @@ export class SharedValues {
       // The merged entry is too large to write, so this node cannot adopt the orphan. The orphan remains readable on
       // this node.
       if (write.bytes.length > MAX_VALUE_BYTES) return []
+      if (!reserve(write)) return []
       this.#updateCell(key, (adopting) => {
         adopting.live.set(this.#self, adopted)
         adopting.dropAdoptedOrphans(isAdoptedHere)
       })
       return [write]
     }
-    if (cell?.dropAdoptedOrphans(isAdoptedHere)) return this.#maintainKey(key, wallNanos, isAdoptedHere)
+    if (cell?.dropAdoptedOrphans(isAdoptedHere))
+      return this.#maintainKey(key, wallNanos, isAdoptedHere, reserve)
     if (cell && (cell.isRedundant(this.#self) || this.#isMarkerExpired(cell, wallNanos)))
       return this.#withdraw(key).writes
     return []

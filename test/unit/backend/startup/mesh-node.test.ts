@@ -2,10 +2,13 @@ import { setImmediate as tick } from 'node:timers/promises'
 import { describe, expect, it, jest } from '@jest/globals'
 import { silentLogger } from '#src/base/logger-port.ts'
 import { createNode } from '#src/mesh/sdk/create-node.ts'
+import { NodeFullError } from '#src/mesh/sdk/errors.ts'
+import { GossipNode } from '#src/mesh/sdk/gossip-node.ts'
 import type { QueryHandler } from '#src/mesh/sdk/queries.ts'
 import { MemoryHub } from '#src/mesh/transport/memory.ts'
 import { type Transport, Traffic, type TransportHandler } from '#src/mesh/transport/transport.ts'
 import { encodeFrame } from '#src/mesh/wire/frame.ts'
+import type { ServerDescriptor } from '#src/backend/regions/discovery/server-registry.ts'
 import { openMeshNode } from '#src/backend/startup/mesh-node.ts'
 
 const HOUR_MS = 3_600_000
@@ -130,6 +133,16 @@ describe('the mesh node of a server', () => {
     }
     await tick()
     expect(onClosed).toHaveBeenCalled()
+  })
+
+  it('[MESH-2849] does not throw if its descriptor does not fit', async () => {
+    const { mesh } = await openWithPeer(() => ({}))
+    const spy = jest.spyOn(GossipNode.prototype, 'describe').mockImplementationOnce(() => {
+      throw new NodeFullError('the node is full')
+    })
+    expect(() => mesh.describe({} as ServerDescriptor)).not.toThrow()
+    expect(spy).toHaveBeenCalled()
+    spy.mockRestore()
   })
 
   it('[CON-7] treats a malformed view from a member as no response', async () => {

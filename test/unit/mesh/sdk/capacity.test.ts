@@ -11,14 +11,15 @@ const FULL = expect.objectContaining({ name: 'NodeFullError', code: 'node_full' 
 function limitedMesh(limits: Partial<StateLimits>, burst = updateRate.burst) {
   return virtualMesh({
     engine: {
+      maxWaitingWrites: 12,
       state: { ...state, limits: { ...state.limits, ...limits } },
       updateRate: { ...updateRate, burst, maxPerSecond: 10 },
     },
   })
 }
 
-function setMany(node: GossipNode, count: number): void {
-  for (let index = 0; index < count; index++) node.set(`key-${index}`, VALUE)
+function setMany(node: GossipNode, count: number, prefix = 'key'): void {
+  for (let index = 0; index < count; index++) node.set(`${prefix}-${index}`, VALUE)
 }
 
 describe('a node at its limit on replicated data', () => {
@@ -64,5 +65,50 @@ describe('a node at its limit on replicated data', () => {
 
     node.set('fourth', 1)
     expect(() => node.set('fifth', 1)).toThrow(FULL)
+  })
+
+  it('[MESH-2840] says that a deleted key still counts', async () => {
+    const { node } = await limitedMesh({ maxEntries: 1 }).add('a')
+    node.set('first', 1)
+    node.delete('first')
+    expect(() => node.set('second', 1)).toThrow('the key counts for about 25 more hours')
+  })
+
+  it('[MESH-2849] throws if its metadata does not fit, and does not publish it later', async () => {
+    const { node } = await limitedMesh({ maxBytes: 500 }).add('a')
+    expect(() => node.describe({ notes: VALUE })).toThrow(FULL)
+    node.describe({ zone: 'eu' })
+    expect(node.members()[0]?.metadata).toEqual({ zone: 'eu' })
+  })
+})
+
+describe('a node that is too full to adopt all values of a member that left', () => {
+  /** Each node has room for 22 values and writes 20. */
+  async function overfill() {
+    const mesh = limitedMesh({ maxBytes: 25_000 })
+    const [a, b] = await mesh.addPair()
+    for (const { node } of [a, b]) setMany(node, 20, node.name)
+    await mesh.measure(a.node.close({ leave: true }))
+    const c = await mesh.add('c')
+    await mesh.measure(c.node.join([b.node.address]))
+    return { ...mesh, b, c }
+  }
+
+  it('[MESH-2848] warns once, still deletes, and adopts the rest when there is room', async () => {
+    const { b, c, play } = await overfill()
+    expect([b.node.keys().length, c.node.keys().length, b.node.stats().unwritten]).toEqual([40, 22, 0])
+    expect(b.eventsOf('overload')).toMatchObject([
+      { begins: true, detail: expect.stringContaining('too full') },
+    ])
+
+    for (const key of b.node.keys('b')) b.node.delete(key)
+    await play(5_000)
+    expect(c.node.keys('a')).toHaveLength(20)
+  })
+
+  it('[MESH-2847] reports those values when it leaves', async () => {
+    const { b, measure } = await overfill()
+    await measure(b.node.leave())
+    expect(b.eventsOf('unreplicated')).toHaveLength(1)
   })
 })

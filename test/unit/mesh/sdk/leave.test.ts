@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { presetConfig } from '#src/mesh/engine/config.ts'
 import { type GossipNode, jsonCodec, liveJson, LwwRegister, NodeClosedError } from '#src/mesh/sdk/index.ts'
+import { findAdopter } from '#src/mesh/sdk/shared-keys.ts'
 import { virtualMesh } from './virtual-mesh.ts'
 
 const { leaveMs, updateRate } = presetConfig('lan')
@@ -79,6 +80,49 @@ describe('a node that leaves', () => {
 
     expect(await measure(Promise.all([a.node.leave(), a.node.close()]))).toBeLessThan(MAX_HANDOVER_MS)
     expect(a.eventsOf('unreplicated')).toHaveLength(1)
+  })
+
+  it('[MESH-2843] stops waiting when its last peer leaves', async () => {
+    const { addPair, measure } = virtualMesh({ preset: 'lan' })
+    const [a, b] = await addPair()
+    a.link.isCut = true
+    setMany(a.node, 1)
+
+    expect(await measure(Promise.all([a.node.leave(), b.node.leave()]))).toBeLessThan(
+      MAX_HANDOVER_MS + leaveMs,
+    )
+    expect(a.eventsOf('unreplicated')).toHaveLength(1)
+  })
+
+  it('[MESH-2847] hands over the values of a member that left, even if another node should adopt them', async () => {
+    const { add, play, measure } = virtualMesh()
+    const adopter = findAdopter('a', ['b', 'c']) ?? ''
+    const [a, holder, newcomer] = [await add('a'), await add(adopter === 'b' ? 'c' : 'b'), await add(adopter)]
+    await measure(holder.node.join([a.node.address]))
+    setMany(a.node, 200)
+    await play(5_000)
+    void newcomer.node.join([holder.node.address])
+    await play(10)
+    void a.node.close({ leave: true })
+    await play(20)
+    expect(holder.node.stats().members.left).toBe(1)
+    expect(newcomer.node.keys().length).toBeLessThan(200)
+
+    await measure(holder.node.close({ leave: true }))
+    expect(newcomer.node.keys()).toHaveLength(200)
+    expect(holder.eventsOf('unreplicated')).toEqual([])
+  })
+
+  it('[MESH-2849] accepts no metadata or broadcasts while it waits', async () => {
+    const { addPair, measure } = virtualMesh()
+    const [a] = await addPair()
+    setMany(a.node, 1)
+    const left = a.node.leave()
+
+    expect(() => a.node.describe({ zone: 'eu' })).toThrow(NodeClosedError)
+    const sent = a.node.broadcast('late').catch((error: unknown) => error)
+    await measure(left)
+    expect(await sent).toBeInstanceOf(NodeClosedError)
   })
 
   it('[MESH-2844] reports its writes without waiting if it has no peers', async () => {

@@ -98,3 +98,15 @@ describe('the adopter of a departed member', () => {
     expect(new Set(NAMES.map((departed) => findAdopter(departed, NAMES))).size).toBeGreaterThan(5)
   })
 })
+
+describe('a node whose engine has restarted', () => {
+  it('[MESH-2844] does not wait for a version of the old engine', () => {
+    const { keys, localEntries } = createKeys('a')
+    keys.change('k', gCounter, (current = GCounter.empty) => current.increment('a'))
+    for (const entry of localEntries.values()) keys.handle({ kind: 'entry', owner: 'a', entry })
+    expect(keys.isReplicatedAt(0)).toBe(false)
+
+    keys.rewrite([])
+    expect(keys.isReplicatedAt(0)).toBe(true)
+  })
+})
