@@ -23,6 +23,10 @@ export interface GossiperMeshDeps {
   readonly onFatal: (reason: string) => void
 }
 
+interface ObserverDeps extends Pick<GossiperMeshDeps, 'log' | 'events' | 'onFatal'> {
+  readonly config: Pick<GossiperConfig, 'id' | 'peers' | 'dataDir'>
+}
+
 const CLUSTER = 'gossiper'
 /** Timing values from this preset are scaled to the configured gossip interval. */
 const PRESET = TIMING_PRESETS.lan
@@ -73,7 +77,7 @@ function engineConfig({ intervalMs, fanout }: GossiperConfig): Partial<EngineCon
   }
 }
 
-function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMeshDeps): void {
+export function observe(event: NodeEvent, { config, log, events, onFatal }: ObserverDeps): void {
   switch (event.kind) {
     case 'round':
       events.roundStarted()
@@ -106,7 +110,11 @@ function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMes
         key: event.key,
       })
     case 'unreplicated':
-      return log.warn('no peer has confirmed the latest updates, so they are lost unless --data-dir is set')
+      if (config.dataDir !== undefined)
+        return log.info('no peer has confirmed the latest updates; this node sends them when it restarts')
+      return log.warn(
+        'no peer has confirmed the latest updates, so they may be lost; set --data-dir to keep them',
+      )
     case 'fault':
       return log.debug('received a malformed frame from a peer', { peer: event.from, reason: event.reason })
     case 'overload':

@@ -4,6 +4,7 @@ import { NodeClosedError, NodeFullError } from '../mesh/sdk/errors.ts'
 import type { GossipNode } from '../mesh/sdk/gossip-node.ts'
 import type { ValueType } from '../mesh/shared/value-types.ts'
 import { MAX_VALUE_BYTES } from '../mesh/wire/limits.ts'
+import { MAX_GOSSIP_BYTES } from './peer-client.ts'
 import { playerIdError, type PlayerState, type PlayerUpdate } from '../backend/players/player.ts'
 import { describePlayer, type PlayerForm, readState } from './player-form.ts'
 
@@ -25,6 +26,8 @@ export interface BoardOptions<V> {
   readonly maxPlayers?: number
   /** Updates cannot grow `bytes()` beyond this size. Merges can, because a peer has acknowledged their players. */
   readonly maxStateBytes?: number
+  /** A state above this size cannot be sent, so updates must shrink it. Applies only with `maxStateBytes`. */
+  readonly maxGossipBytes?: number
   /** Called whenever a player is added or changed. */
   readonly onChanged?: (id: string) => void
   /**
@@ -69,11 +72,17 @@ export class PlayerBoard<V> {
   readonly clock: HybridClock
   readonly #players = new Map<string, V>()
   #mesh: PlayerMesh | undefined
-  /** The player that this node is writing to the mesh. The mesh reports that write like a peer's. */
+  /**
+   * The player that this node is writing to the mesh. The mesh reports that write like a peer's. Without this field,
+   * the board would store each local update twice, and count it as a merge in the metrics.
+   */
   #publishingId: string | undefined
-  /** Stored players that did not fit in the mesh node. Room returns when peers write the same players. */
+  /**
+   * Stored players that did not fit in the mesh node.
+   * Capacity is freed when a peer overwrites a player that this node wrote.
+   */
   readonly #unpublished = new Set<string>()
-  /** The size of `bytes()`, kept up to date only if there is a limit. Each player adds a comma or the closing brace. */
+  /** The size of `bytes()`, kept up to date only if there is a limit. */
   #stateBytes = '{'.length
   #order: readonly string[] | undefined
   #text: string | undefined
@@ -267,14 +276,19 @@ export class PlayerBoard<V> {
   }
 
   #stateSizeError(id: string, value: V): string | undefined {
-    const { maxStateBytes } = this.#options
+    const { maxStateBytes, maxGossipBytes = MAX_GOSSIP_BYTES } = this.#options
     if (maxStateBytes === undefined) return undefined
     const growth = this.#growth(id, value)
+    if (growth >= 0 && this.#stateBytes > maxGossipBytes)
+      return `cannot be replicated: the state is larger than ${maxGossipBytes} bytes; run every node with --delta`
     if (growth <= 0 || this.#stateBytes + growth <= maxStateBytes) return undefined
     return `would grow the state beyond its limit of ${maxStateBytes} bytes; run every node with --delta`
   }
 
-  /** Returns how many bytes the state gains if the player gets this value. */
+  /**
+   * Returns how many bytes the state gains if the player gets this value. Each player adds a comma or the closing
+   * brace.
+   */
   #growth(id: string, value: V): number {
     const bytes = Buffer.byteLength(this.#form.toJson(value))
     const current = this.playerJson(id)

@@ -24,7 +24,10 @@ export const anyState: fc.Arbitrary<PlayerState> = fc
 export function boardOf<V>(
   form: PlayerForm<V>,
   self = 'node1',
-  options: Pick<BoardOptions<V>, 'maxPlayers' | 'maxStateBytes' | 'onChanged' | 'onSkipped'> = {},
+  options: Pick<
+    BoardOptions<V>,
+    'maxPlayers' | 'maxStateBytes' | 'maxGossipBytes' | 'onChanged' | 'onSkipped'
+  > = {},
 ): PlayerBoard<V> {
   return new PlayerBoard({ actor: `${self}:1`, form, clock: new HybridClock(60n * SECOND), ...options })
 }

@@ -20,6 +20,7 @@ interface Gossiper<V> {
   readonly board: PlayerBoard<V>
   readonly update: (id: string, score: bigint) => void
   readonly skipped: readonly string[]
+  readonly mergedAges: readonly bigint[]
   /** While `isCut` is true, this node's outgoing frames are dropped. */
   readonly link: { isCut: boolean }
 }
@@ -47,10 +48,11 @@ function createMesh<V>(defaultForm: PlayerForm<V>, maxBytes = DEFAULT_STATE_OPTI
     transport.send = (to, frame, priority) => void (link.isCut || send(to, frame, priority))
     const environment = { transport, timers, wallMs, clock, random: seededStream(7, name) }
     const node = await createNode({ name, types: [form.type], engine: { state } }, environment)
-    board.connect(node, wallNanos, () => {})
+    const mergedAges: bigint[] = []
+    board.connect(node, wallNanos, (age) => mergedAges.push(age))
     node.join(['a:1'], { keepTrying: true }).catch(() => {})
     const update = (id: string, score: bigint) => void board.update(id, keep(score), wallNanos())
-    return { node, board, update, link, skipped }
+    return { node, board, update, link, skipped, mergedAges }
   }
   return { add, play }
 }
@@ -74,6 +76,14 @@ describe('player boards on a mesh', () => {
     await play(SETTLE_MS)
     expect(a.board.text()).toBe(b.board.text())
     expect(a.board.state('x')?.score).toBe(2n)
+  })
+
+  it("[GSP-2851] count a peer's update as a merge, but not their own", async () => {
+    const { add, play } = createMesh(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    a.update('x', 1n)
+    await play(SETTLE_MS)
+    expect([a.mergedAges.length, b.mergedAges.length]).toEqual([0, 1])
   })
 
   it('[GSP-2] ignore a player with an invalid ID, which would make the whole state unreadable', async () => {
