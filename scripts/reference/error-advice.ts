@@ -152,8 +152,8 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
   ],
   superseded: ['The match has ended, or has moved to another game server.', 'Stop this game server.'],
   payload_too_large: [
-    'The body, or a state or result in it, exceeds its [limit](limits.md), or the body arrived in too many small pieces.',
-    'Send less data, or send the body at once.',
+    'The body, or a state or result in it, exceeds its [limit](limits.md), or the body arrived in too many small pieces. A [mesh node](../gossip/mesh.md#limits) also returns this error if it is too full for a write.',
+    'Send less data, or send the body at once. If a mesh node is full, write on another node.',
   ],
   uri_too_long: [
     'The URL exceeds its [limit](limits.md#requests).',

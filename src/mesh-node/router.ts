@@ -1,6 +1,7 @@
 import type { ErrorRequestHandler, Request, Router } from 'express'
 import { OperatingError, errorMessage, isError } from '../base/errors.ts'
 import { isInteger, isObject, type Json, type JsonObject, parseJson } from '../base/exact-json.ts'
+import { NodeFullError } from '../mesh/sdk/errors.ts'
 import { MAX_TTL } from '../mesh/wire/limits.ts'
 import { createRouter, methodNotAllowed } from '../platform/http/express.ts'
 import type { Auth } from '../platform/http/middleware/auth.ts'
@@ -133,6 +134,8 @@ function keyNotFound(key: string): RequestRejectedError {
 /** If the client can fix an error, converts it to an HTTP error with the same message. */
 const exposeNodeErrors: ErrorRequestHandler = (error: unknown, _req, _res, _next) => {
   if (error instanceof RequestRejectedError) throw error
+  // A 503 would invite a retry, which does not help a full node.
+  if (error instanceof NodeFullError) throw new RequestRejectedError('payload_too_large', error.message)
   if (error instanceof OperatingError)
     throw new RequestRejectedError(isProblemCode(error.code) ? error.code : 'overloaded', error.message)
   // The mesh node throws these error types when a name or value is invalid.

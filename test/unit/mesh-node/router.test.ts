@@ -1,4 +1,5 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
+import { NodeFullError } from '#src/mesh/sdk/errors.ts'
 import { MAX_BODY_BYTES, MAX_LISTED_LENGTH } from '#src/mesh-node/router.ts'
 import { meshFixture } from './fixture.ts'
 
@@ -55,6 +56,15 @@ describe('/keys', () => {
     expect((await api.get('/keys/__proto__')).text).toContain(json)
     await api.post('/broadcast').type('json').send('{"__proto__":{"name":"n"}}').expect(400)
     expect({}).not.toHaveProperty('a')
+  })
+
+  it('[MESH-2849] does not invite a retry if the node is full', async () => {
+    const { api, node } = meshFixture()
+    jest.spyOn(node, 'set').mockImplementation(() => {
+      throw new NodeFullError('the node is full')
+    })
+    const { body, headers } = await api.put('/keys/a').type('json').send('1').expect(413)
+    expect([body.detail, headers['retry-after']]).toEqual(['the node is full', undefined])
   })
 
   it('truncates a long list and sets `more`', async () => {
