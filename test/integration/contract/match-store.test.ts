@@ -14,6 +14,7 @@ import { systemRuntime } from '#src/platform/system-runtime.ts'
 import { DATA_FILE } from '#src/backend/storage/embedded/data-file.ts'
 import { withDataFolder } from '#src/backend/storage/embedded/data-folder.ts'
 import { noStoreEvents } from '#support/no-events.ts'
+import { callCli } from '#support/cli.ts'
 import { readEmbeddedRows, tablesContaining } from '#support/stored-rows.ts'
 import { matchScanContract } from '#support/contract/match-scan-contract.ts'
 import { matchStoreClient, matchStoreContract, row } from '#support/contract/match-store-contract.ts'
@@ -230,6 +231,22 @@ describe("the embedded store's deletion markers", () => {
     await withDataFolder(folder.dataDir, silentLogger, (environment) =>
       environment.transact(() => environment.tables.playerRemovals.putSync(damagedKey as never, '0')),
     )
+    expect(await renewAfter(folder, 0)).toBe(0)
+  })
+
+  it('[DEL-2827] stay if they are damaged, until an operator removes them', async () => {
+    await using folder = await openFolder()
+    await withDataFolder(folder.dataDir, silentLogger, (environment) =>
+      environment.transact(() => environment.tables.playerRemovals.putSync('retention', 'damaged')),
+    )
+    expect(await renewAfter(folder, 2 * TTL_MS)).toBe(1)
+
+    const environment = { DATA_DIR: folder.dataDir }
+    const { stdout } = await callCli(['records', 'remove', 'erasures'], {
+      folder: folder.dataDir,
+      environment,
+    })
+    expect(stdout).toBe('removed erasures/retention\n')
     expect(await renewAfter(folder, 0)).toBe(0)
   })
 
