@@ -26,6 +26,7 @@ const NEEDS = {
   kubectl: () => succeeds('kubectl', 'version', '--client'),
   nginx: () => succeeds('nginx', '-v'),
   openssl: () => succeeds('openssl', 'version'),
+  rsync: () => succeeds('rsync', '--version'),
   strace: () => succeeds('strace', '-f', '-o', '/dev/null', 'true'),
 }
 

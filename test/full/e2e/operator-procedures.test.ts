@@ -1,9 +1,19 @@
 // Each test pastes commands from a guide, and then checks what has become of the data.
-import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import {
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname, join } from 'node:path'
 import { parseEnv } from 'node:util'
 import { afterEach, beforeEach, describe, expect } from '@jest/globals'
-import { hasStore } from '#src/backend/storage/embedded/data-file.ts'
+import { DATA_FILE, hasStore } from '#src/backend/storage/embedded/data-file.ts'
 import { InProcessCluster } from '#support/cluster.ts'
 import { startSession } from '#support/e2e/live-server.ts'
 import { documentedCommands, pasteCommands } from '#support/guide-commands.ts'
@@ -101,16 +111,36 @@ describe.each([
     expect(await listUsers(store)).toEqual(['early-user'])
   })
 
-  itNeeding('a POSIX shell')('[OPS-2822] is unchanged by a restore that fails', async () => {
-    await addUser(store, 'late-user')
-    mkdirSync(join(folder, 'backups/empty'))
+  itNeeding('a POSIX shell')(
+    '[OPS-2822] is unchanged by a restore that fails, and the next one succeeds',
+    async () => {
+      await addUser(store, 'late-user')
+      mkdirSync(join(folder, 'backups/empty'))
 
-    for (const [name, programs] of [['missing'], ['empty'], [backup, { mv: 'exit 1' }]] as const) {
-      const { status, stdout } = await restore(name, programs)
-      expect(status).not.toBe(0)
-      expect(stdout).not.toContain('finished')
-      expect(await listUsers(store)).toEqual(['early-user', 'late-user'])
-    }
+      for (const [name, programs] of [['missing'], ['empty'], [backup, { mv: 'exit 1' }]] as const) {
+        const { status, stdout } = await restore(name, programs)
+        expect(status).not.toBe(0)
+        expect(stdout).not.toContain('finished')
+        expect(await listUsers(store)).toEqual(['early-user', 'late-user'])
+      }
+
+      // The stand-in for `mv` would outlast its call.
+      rmSync(join(folder, 'bin/mv'))
+      const { status, stdout } = await restore(backup)
+      expect(status).toBe(0)
+      expect(stdout).toMatch(/issue new tokens/i)
+      expect(await listUsers(store)).toEqual(['early-user'])
+    },
+  )
+
+  itNeeding('a POSIX shell')('[OPS-2822] is a private copy of a backup that is a symbolic link', async () => {
+    const original = join(folder, 'backups', backup)
+    symlinkSync(original, join(folder, 'backups/latest'))
+    expect(await restore('latest')).toMatchObject({ status: 0 })
+
+    await addUser(store, 'late-user')
+    expect(await listUsers(original)).toEqual(['early-user'])
+    expect(statSync(store).mode & 0o077).toBe(0)
   })
 
   itNeeding('a POSIX shell')(
@@ -126,6 +156,54 @@ describe.each([
   )
 })
 
+describe('a restore without Docker', () => {
+  const restore = () => paste(documentedCommands(BACKUPS, 'finish-restore').replaceAll('BACKUP', 'monday'))
+
+  beforeEach(async () => {
+    await addUser(cluster.dataDir, 'early-user')
+    await cluster.run(['backup', 'backups/monday'])
+    await addUser(cluster.dataDir, 'late-user')
+  })
+
+  itNeeding('a POSIX shell')('[OPS-2828] stops while a server is running', async () => {
+    // With a key, the server requires a token. The operator's own URL and token must not hide the server.
+    writeFileSync(join(folder, '.env'), 'GAMEMESH_URL=http://127.0.0.1:1\nGAMEMESH_TOKEN=revoked\n')
+    const server = await cluster.addServer({ PLAYER_KEY: 'the secret of the login service 01' })
+    expect(await restore()).toMatchObject({ status: 1, stdout: expect.stringContaining('Stop it first') })
+    expect(globSync(`${cluster.dataDir}.*`)).toEqual([])
+
+    await server.close()
+    expect((await restore()).stdout).toContain('Start or restart every server')
+  })
+
+  itNeeding('a POSIX shell')('[OPS-2828] replaces a corrupt store', async () => {
+    writeFileSync(join(cluster.dataDir, DATA_FILE), 'corrupt')
+    expect(await restore()).toMatchObject({ status: 0 })
+    expect(await listUsers(cluster.dataDir)).toEqual(['early-user'])
+  })
+
+  itNeeding('a POSIX shell')('[OPS-2828] reports a missing store', async () => {
+    expect((await restore()).stdout).not.toContain('check DATA_DIR')
+    rmSync(cluster.dataDir, { recursive: true })
+    expect(await restore()).toMatchObject({ status: 0, stdout: expect.stringContaining('check DATA_DIR') })
+  })
+
+  itNeeding('a POSIX shell', 'Linux')(
+    '[OPS-2828] follows a symbolic link, even to a lost store',
+    async () => {
+      const target = join(folder, 'other-disk')
+      renameSync(cluster.dataDir, target)
+      symlinkSync(target, cluster.dataDir)
+      await restore()
+      expect(await listUsers(target)).toEqual(['early-user'])
+
+      rmSync(target, { recursive: true })
+      await restore()
+      expect(await listUsers(target)).toEqual(['early-user'])
+    },
+  )
+})
+
 itNeeding('a POSIX shell')(
   '[OPS-2823] a backup of a stopped container copies no leftover backup',
   async () => {
@@ -137,25 +215,21 @@ itNeeding('a POSIX shell')(
   },
 )
 
-itNeeding('a POSIX shell')(
-  "[OPS-2824] an update keeps the machine's store, backups and settings",
+itNeeding('a POSIX shell', 'rsync')(
+  '[OPS-2824] an update copies the game, and no settings or data',
   async () => {
-    const store = await deployWithoutDocker()
-    const laptop = join(folder, 'laptop')
-    await addUser(join(laptop, 'data'), 'early-user')
-    for (const path of [store, cluster.dataDir]) await addUser(path, 'late-user')
-    mkdirSync(join(laptop, 'backups'))
-    for (const name of ['.env', 'rules.ts']) writeFileSync(join(laptop, name), '')
+    const game = ['data.json', 'rules.ts']
+    const settings = ['.env', '.env.local', '.gamemesh-up.json', 'Caddyfile']
+    const data = ['data/file', 'data.cluster/file', 'data.old.1/file', 'backups/file', 'game.export']
+    for (const name of [...game, ...settings, ...data]) {
+      const path = join(folder, 'laptop', name)
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(path, '')
+    }
 
-    // Many machines lack rsync, so this copies what the command does not exclude.
-    const excluded = documentedCommands(ONE_SERVER, 'rsync').matchAll(/--exclude \/?(\S+)/g)
-    const names = new Set(excluded.map(([, name]) => name))
-    cpSync(laptop, folder, { recursive: true, filter: (path) => !names.has(relative(laptop, path)) })
-
-    expect(readdirSync(folder)).toContain('rules.ts')
-    expect(readdirSync(folder)).not.toContain('backups')
-    expect(readEnvFile()['DATA_DIR']).toBe(store)
-    for (const path of [store, cluster.dataDir]) expect(await listUsers(path)).toEqual(['late-user'])
+    const update = documentedCommands(ONE_SERVER, 'rsync').replace('game.example:', '../')
+    expect(await paste(`cd laptop\n${update}`)).toMatchObject({ status: 0 })
+    expect(readdirSync(join(folder, 'my-game')).toSorted()).toEqual(game)
   },
 )
 

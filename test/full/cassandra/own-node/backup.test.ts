@@ -51,7 +51,7 @@ function runDocumented(text: string, edit = (commands: string) => commands) {
 
 function importArchive(keyspace: string) {
   return runDocumented('nodetool import', (commands) =>
-    commands.replace('BACKUP', '*').replace('game_restored', keyspace),
+    commands.replaceAll('BACKUP', '*').replace('game_restored', keyspace),
   )
 }
 
