@@ -231,7 +231,7 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
   ],
   outcome_unknown: [
     'A write was not confirmed, or the request failed after one of its writes, so **the request may have taken effect**. The clients throw this code if no server confirms an `update` within 30 seconds or a `move` within two minutes. They also throw it if an exit or another change to a ticket or match may have taken effect, and its retries end with a 503 or 429.',
-    'Repeat the request unchanged, with the same `Idempotency-Key`, ticket `number`, or `update_id` and `state_version`, so that it is applied at most once. With a client, the next `change` event shows whether a move or an update was applied. After `play`, the player may be in the queue, so call it until it succeeds. In an asynchronous queue, check the list of matches first, because another call can start a second match.',
+    'Repeat the request unchanged, with the same `Idempotency-Key`, ticket `number`, or `update_id` and `state_version`, so that it is applied at most once. With a client, the next `change` event shows whether a move or an update was applied. After `play`, the player may be in the queue, so call `play` again until it succeeds or fails with a permanent error. In an asynchronous queue, check the list of matches first, because another call can start a second match.',
   ],
   deadline_exceeded: [
     'The request took longer than [`REQUEST_TIMEOUT_SECONDS`](settings.md#request_timeout_seconds).',

@@ -79,7 +79,10 @@ export type NodeEvent =
   | { readonly kind: 'displaced'; readonly generation: number; readonly address: string }
   /** The node restarted its engine with a new generation and is republishing its keys. */
   | { readonly kind: 'reborn'; readonly generation: number }
-  /** This node is leaving, and no live peer has confirmed all of its writes. The latest ones may be lost. */
+  /**
+   * This node is leaving, and no live peer has confirmed all of its writes, so the latest ones may be lost. A node also
+   * emits this event if it is too full to take over the keys of a member that left or died.
+   */
   | { readonly kind: 'unreplicated' }
   | { readonly kind: 'closed'; readonly reason: string }
   /** The member named `from` has written a value that its type cannot decode. */

@@ -160,14 +160,14 @@ describe('a call whose ticket was overtaken', () => {
     expect((await session.play('daily', { pool, profile: 'Ann' })).id).toBe(matchId(expected))
   })
 
-  it('[CLIENT-922] starts no second game if the list cannot be read', async () => {
+  it('[CLIENT-922, CLIENT-2802] starts no second game if the list cannot be read', async () => {
     player.routes['GET matches'] = () => [503, { code: 'unavailable' }]
     putReplies(NUMBER_USED)
 
     const outcome = session.play('daily').catch(({ code }) => code)
     await player.pass(40_000)
 
-    expect([await outcome, player.sent('PUT ticket').length]).toEqual(['unavailable', 1])
+    expect([await outcome, player.sent('PUT ticket').length]).toEqual(['outcome_unknown', 1])
   })
 })
 

@@ -368,9 +368,17 @@ namespace Gamemesh.Internal
                 return null;
             }
 
-            var entry = (await List.FetchAsync(cancellation)).FirstOrDefault(
-                one => one.TicketNumber == number && spec.LeadsTo(one.Snapshot, _userId));
-            return entry == null ? null : await OpenAsync(entry.Id, cancellation);
+            try
+            {
+                var entry = (await List.FetchAsync(cancellation)).FirstOrDefault(
+                    one => one.TicketNumber == number && spec.LeadsTo(one.Snapshot, _userId));
+                return entry == null ? null : await OpenAsync(entry.Id, cancellation);
+            }
+            catch (GamemeshException error) when (error.ReportsNoChange)
+            {
+                // Only a read has failed, so the player may still have the seat.
+                throw error.ToOutcomeUnknown();
+            }
         }
 
         private GamemeshException NoMatchError(TicketStatus status) => status switch
@@ -482,7 +490,14 @@ namespace Gamemesh.Internal
                     // Only the first of these errors includes the ticket that overtook this one.
                     if (error.Problem.Ticket == null)
                     {
-                        await FetchLastTicketAsync();
+                        try
+                        {
+                            await FetchLastTicketAsync();
+                        }
+                        catch (GamemeshException failure) when (failure.ReportsNoChange)
+                        {
+                            throw failure.ToOutcomeUnknown();
+                        }
                     }
 
                     if (await FindSeatAsync(spec, attempt.Number, cancellation) is GameMatch seat)
