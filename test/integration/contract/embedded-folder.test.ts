@@ -15,6 +15,7 @@ import { backUpDataFolder } from '#src/backend/storage/embedded/backup.ts'
 import { DATA_FILE, LOCK_FILE } from '#src/backend/storage/embedded/data-file.ts'
 import { updateFolderSettings, withFolderValues } from '#src/backend/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '#src/backend/storage/embedded/embedded-session-store.ts'
+import { toLease } from '#support/failure-detection.ts'
 import { snapshotFolder } from '#support/folder-snapshot.ts'
 import { noStoreEvents } from '#support/no-events.ts'
 import { itNeeding } from '#support/needs.ts'
@@ -59,7 +60,7 @@ describe('the embedded store and its data folder', () => {
   })
 
   it('[PLAYER-11] keeps only a hash of an erased player, and deletes the hash after two weeks', async () => {
-    const DAY_NANOS = 86_400_000_000_000n
+    const DAY_MS = 86_400_000
     const store = await openStore()
     const write = { score: 1n, metadata: 'keep' } as const
     const readRows = async () => {
@@ -79,11 +80,13 @@ describe('the embedded store and its data folder', () => {
     expect(await readRows()).toEqual([expect.stringMatching(/^player-removals [-\da-f :]+$/)])
 
     for (const [day, markers] of [
-      [13n, 1],
-      [15n, 0],
+      [13, 1],
+      [15, 0],
     ] as const) {
-      const later = await openStore()
-      await later.players.write('bob', write, day * DAY_NANOS, deadline())
+      const options = { dataDir: folder, sessionSettings: DEFAULT_SESSION_SETTINGS }
+      const onThatDay = { ...runtime, wallNowMs: () => day * DAY_MS }
+      const later = await openEmbeddedSessionStore(options, onThatDay, noStoreEvents, silentLogger)
+      await later.serverRegistry.renewLease(toLease({ runId: 'main', renewedAt: 0 }), 1_000)
       await later.close()
       expect((await readRows()).filter((row) => row.startsWith('player-removals'))).toHaveLength(markers)
     }

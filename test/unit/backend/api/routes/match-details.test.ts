@@ -69,7 +69,7 @@ describe('the details of a match', () => {
       'status backfill log log.isTruncated members members.away members.departure members.departure.order members.departure.isRemoved'
     const fixed =
       'matchId mode queue regions teams startedAtMs isAsync hosting members.userId members.team members.departure.atMs members.departure.isFromLobby'
-    const fixedAtStart = 'lobby lobby.code lobby.isPublic lobby.rematch lobby.startError'
+    const fixedAtStart = 'lobby lobby.code lobby.isHostless lobby.isPublic lobby.rematch lobby.startError'
     expect(readFields).toEqual(new Set(`version ${compared} ${fixed} ${fixedAtStart}`.split(' ')))
   })
 })
