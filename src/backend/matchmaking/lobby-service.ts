@@ -198,8 +198,22 @@ export class LobbyService {
     const { gameServers, runtime } = this.#deps
     const { lobby, rematchOf, pool } = request
     if (rematchOf !== undefined) return this.#openRematch(attempt, rematchOf, userId, queue)
-    if (lobby !== undefined) return checkLobby(await attempt.readMatch(this.#matchId(lobby)))
-    return openWaitingLobby(attempt, queue, pool, gameServers.regionsFor(queue.name), runtime)
+    if (lobby === undefined)
+      return openWaitingLobby(attempt, queue, pool, gameServers.regionsFor(queue.name), runtime)
+
+    const matchId = this.#matchId(lobby)
+    if (attempt.level === 'serial') await this.#screenJoin(attempt, matchId, userId, request.team)
+    return checkLobby(await attempt.readMatch(matchId))
+  }
+
+  /**
+   * The list of lobbies gives every player the codes, which stay valid after a match has started. Serial reads wait in
+   * the match's queue, so confirming each stranger's rejection with one would delay the members' moves. A player
+   * without a seat is therefore rejected from a local read, as in the screen of `LocalMatches`.
+   */
+  async #screenJoin(attempt: Attempt, matchId: string, userId: string, team?: number): Promise<void> {
+    const match = await attempt.readMatch(matchId, 'local')
+    if (match && !isCurrentMember(match, userId)) admit(match, userId, team)
   }
 
   /** One bad ticket must not block its pool, so a waiting lobby also removes the members who can be the cause. */
