@@ -36,8 +36,12 @@ const MAX_TIMEOUTS = 20
 const MAX_CHAT_BYTES = 256 * 1_024
 /** Covers what the log adds to each message. */
 const CHAT_OVERHEAD_BYTES = 100
-/** These affect only their sender. With any other event, an opponent who is active could cut a player's turn short. */
-const OWN_STAGE_EVENTS = ['endStage', 'setStage']
+/**
+ * These events begin a new turn wherever they are sent. Suppose that a list could allow `endStage`. Bob could then
+ * leave a stage without making its move. The turn would never end, and Ann would have nothing to play until her time
+ * ran out. `endPhase` does the same in a game's last phase.
+ */
+const LISTABLE_EVENTS = ['endTurn', 'pass']
 
 /** What a match stores. Its format is private, except that tests can read `position.G` and `position.ctx`. */
 export interface BoardgameState<G = unknown> {
@@ -125,6 +129,7 @@ class Adapter<G> {
     this.#engine = engine
     this.#options = options
     if (options.bots && !options.enumerate && !engine.game.ai?.enumerate) throw new TypeError(NO_ENUMERATE)
+    if (Array.isArray(options.events)) checkListedEvents(options.events)
   }
 
   start(context: RulesContext): Outcome<G> {
@@ -211,7 +216,7 @@ class Adapter<G> {
     // The engine rejects an inactive player, with a clearer message.
     const isActive = this.#engine.activePlayers(state.position).includes(playerID)
     const isOpponent = isActive && playerID !== state.position.ctx.currentPlayer
-    return events.includes(event) && args.length === 0 && (!isOpponent || OWN_STAGE_EVENTS.includes(event))
+    return events.includes(event) && args.length === 0 && !isOpponent
   }
 
   /** Leaves the position and the timers alone. */
@@ -405,6 +410,14 @@ const NO_ENUMERATE =
 
 const SEVERAL_LATE =
   'the time ran out while the game was waiting for several players. If some of them did not have to act, set the "mustAct" option of fromBoardgameIO.'
+
+function checkListedEvents(events: readonly string[]): void {
+  for (const event of events)
+    if (!LISTABLE_EVENTS.includes(event))
+      throw new TypeError(
+        `The "events" option of fromBoardgameIO can list only "endTurn" and "pass". To allow "${event}", pass a function that checks the player and their stage or phase.`,
+      )
+}
 
 /** Returns the running clocks of the seats that players hold. A bot's clock sets no timer, and is not shown. */
 function playerClocks(state: BoardgameState): Clock[] {

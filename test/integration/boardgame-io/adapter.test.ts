@@ -42,15 +42,21 @@ describe.each(VERSIONS)('boardgame.io $name', (version) => {
       expect(match.turn).toEqual(['bob'])
     })
 
-    it("[BGIO-2961] a list lets another active player end their own stage, but not the current player's turn", () => {
-      const events = ['endTurn', 'pass', 'endPhase', 'endStage']
-      const match = start({ ...workshop, turn: { activePlayers: { all: 'play' } } }, { events })
+    it.each(['endTurn', 'pass'])('[BGIO-2961] only the current player can send a listed %s', (event) => {
+      const match = start({ ...workshop, turn: { activePlayers: { all: 'play' } } }, { events: [event] })
 
-      for (const event of ['endTurn', 'pass', 'endPhase'])
-        expect(() => match.move('bob', { event })).toThrow(NO_EVENT)
-      match.move('bob', { event: 'endStage' })
-      expect(match.turn).toEqual(['ann'])
+      expect(() => match.move('bob', { event })).toThrow(NO_EVENT)
+      match.move('ann', { event })
+      expect(match.state.position.ctx.currentPlayer).toBe('1')
     })
+
+    it.each(['endStage', 'setStage', 'endPhase', 'setPhase', 'setActivePlayers', 'endGame', 'endturn'])(
+      '[BGIO-3170] rules that list %s do not load',
+      (event) => {
+        const load = () => fromBoardgameIO(version.engine, adapt(workshop), { events: ['endTurn', event] })
+        expect(load).toThrow(`To allow "${event}", pass a function`)
+      },
+    )
 
     it('[BGIO-2501] a function decides from the state, the player and the arguments', () => {
       const events: BoardgameOptions<Workshop>['events'] = ({ G, playerID }, event, arg) =>
