@@ -37,9 +37,9 @@ const MAX_CHAT_BYTES = 256 * 1_024
 /** Covers what the log adds to each message. */
 const CHAT_OVERHEAD_BYTES = 100
 /**
- * These events begin a new turn wherever they are sent. Suppose that a list could allow `endStage`. Bob could then
- * leave a stage without making its move. The turn would never end, and Ann would have nothing to play until her time
- * ran out. `endPhase` does the same in a game's last phase.
+ * Suppose that a list could allow `endStage`. Bob could then leave a stage without making its move. The turn would never
+ * end, and Ann would have nothing to play until her time ran out. With `endPhase`, he could end the game's last phase,
+ * after which nobody has a move. The events below only lead to the next turn.
  */
 const LISTABLE_EVENTS = ['endTurn', 'pass']
 
@@ -201,7 +201,12 @@ class Adapter<G> {
       }
 
     const step = this.#engine.apply(state.position, playerID, move, random)
-    return typeof step === 'string' ? { error: step } : this.#advance(state, playerID, step, nowMs)
+    if (typeof step === 'string') return { error: step }
+    // boardgame.io ignores an `endTurn` before `minMoves`, but still raises the state's ID. A player could repeat that
+    // event to make each of the opponent's moves stale.
+    if ('event' in move && isSamePosition(state.position, step.position))
+      return { error: 'That event has no effect now.' }
+    return this.#advance(state, playerID, step, nowMs)
   }
 
   /** boardgame.io's own server accepts any event from an active player, even one that the game has turned off. */
@@ -417,6 +422,10 @@ function checkListedEvents(events: readonly string[]): void {
       throw new TypeError(
         `The "events" option of fromBoardgameIO can list only "endTurn" and "pass". To allow "${event}", pass a function that checks the player and their stage or phase.`,
       )
+}
+
+function isSamePosition(first: StoredPosition<unknown>, second: StoredPosition<unknown>): boolean {
+  return JSON.stringify([first.G, first.ctx]) === JSON.stringify([second.G, second.ctx])
 }
 
 /** Returns the running clocks of the seats that players hold. A bot's clock sets no timer, and is not shown. */

@@ -13,9 +13,9 @@ export interface PlayerContext<G = unknown> {
 /** The options of `fromBoardgameIO()`. Everything that reveals information or gives players power is off by default. */
 export interface BoardgameOptions<G = unknown> {
   /**
-   * The events that a board may send. A list can contain only `endTurn` and `pass`. The current player can send those
-   * without arguments, because `endTurn({ next })` would let them take another turn. To allow anything else, pass a
-   * function that checks the player, their stage or phase, and the arguments.
+   * The events that a board may send. A list can contain only `endTurn` and `pass`, which only the current player can
+   * send. They cannot have arguments, because `endTurn({ next })` would let a player take another turn. To allow
+   * anything else, pass a function that checks the player, their stage or phase, and the arguments.
    * A move can always call any event, and a board can never send one that the game's own `events` turns off.
    */
   readonly events?:

@@ -208,8 +208,8 @@ export class LobbyService {
 
   /**
    * The list of lobbies gives every player the codes, which stay valid after a match has started. Serial reads wait in
-   * the match's queue, so confirming each stranger's rejection with one would delay the members' moves. A player
-   * without a seat is therefore rejected from a local read, as in the screen of `LocalMatches`.
+   * the match's queue, so confirming each stranger's rejection with one would delay the members' moves. A local
+   * read is therefore enough to reject a stranger.
    */
   async #screenJoin(attempt: Attempt, matchId: string, userId: string, team?: number): Promise<void> {
     const match = await attempt.readMatch(matchId, 'local')

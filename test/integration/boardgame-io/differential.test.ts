@@ -186,6 +186,7 @@ function toReducerAction({ args = [], ...action }: Action, playerID: string): ob
 class Adapted {
   /** Whether the last action was applied, and whether it drew a seed. */
   last = { wasApplied: false, hasDrawn: false }
+  lastError: string | undefined
   readonly #rules: BoardgameRules
   readonly #context: Omit<RulesContext, 'random'>
   readonly #logs: Map<string, GameLogEntry[]>
@@ -213,6 +214,7 @@ class Adapted {
     const random = () => unused.shift() ?? NaN
     const outcome = this.#rules.reduce(viaJson(this.#state), event, { ...this.#context, random })
     this.last = { wasApplied: 'state' in outcome, hasDrawn: unused.length === 0 }
+    this.lastError = 'error' in outcome ? outcome.error : undefined
     if ('error' in outcome) return
 
     checkLossless(outcome.state, 'state')
@@ -279,8 +281,10 @@ async function playGame(version: Version, scenario: Scenario, seed: number): Pro
     const action = { ...chosen, stateID: isStale ? _stateID - 1 : _stateID }
     const draws = nextDraws()
 
-    await reference.send(playerID, viaJson(action), draws)
     adapted.reduce({ type: 'move', userId: playerID, move: viaJson(action) }, draws)
+    // boardgame.io's server would raise the state's ID for such an event.
+    if (adapted.lastError === 'That event has no effect now.') continue
+    await reference.send(playerID, viaJson(action), draws)
 
     const step = { seed, count, playerID, action }
     const seenByAll = (side: Reference | Adapted) => [...playerIDs, null].map((viewer) => side.seenBy(viewer))

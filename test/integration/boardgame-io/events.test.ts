@@ -9,7 +9,7 @@ import {
   fromBoardgameIO,
 } from '#src/boardgame-io/index.ts'
 import { integerBelow, type RandomStream, seededStream } from '#src/base/rng.ts'
-import { move } from '#support/boardgame-io/matches.ts'
+import { move, starterFor } from '#support/boardgame-io/matches.ts'
 import { silenceConsole, VERSIONS } from '#support/boardgame-io/versions.ts'
 import { readProjectFile } from '#support/project-files.ts'
 
@@ -26,6 +26,7 @@ const EVENTS = [
   'endGame',
 ]
 const MOVES = ['draw', 'play', 'attack', 'defend']
+const NO_EVENT = 'You cannot send that event.'
 const PLAYERS = ['ann', 'bob'].map((userId, team) => ({ userId, team }))
 
 interface Table {
@@ -158,7 +159,9 @@ function optionsFromGuide(): BoardgameOptions<Table> {
 
 silenceConsole()
 
-describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt }) => {
+describe.each(VERSIONS)('boardgame.io $name', (version) => {
+  const { engine, adapt } = version
+
   function playRandomGames(options: BoardgameOptions<Table>): void {
     let accepted = 0
     for (let seed = 0; seed < GAMES; seed++) {
@@ -185,7 +188,28 @@ describe.each(VERSIONS)('boardgame.io $name', ({ engine, adapt }) => {
     playRandomGames(optionsFromGuide())
   })
 
-  it.each(['endStage', 'endPhase'])('the games show that an unchecked %s would', (unchecked) => {
+  it("the guide's function rejects arguments, and an endTurn from the opponent", () => {
+    const game = { ...PHASES[0], turn: { activePlayers: { all: 'play' } } }
+    const match = starterFor(version)<Table>(game, optionsFromGuide())
+
+    expect(() => match.move('bob', { event: 'endTurn' })).toThrow(NO_EVENT)
+    expect(() => match.move('ann', { event: 'endTurn', args: [{ next: '0' }] })).toThrow(NO_EVENT)
+    match.move('ann', { event: 'endTurn' })
+  })
+
+  it("[BGIO-3173] an endTurn before minMoves cannot make the opponent's response stale", () => {
+    const turn = { minMoves: 2, stages: { defend: { moves: { defend() {} } } } }
+    const attackAndWait = ({ events }: Context) =>
+      events.setActivePlayers({ currentPlayer: 'wait', others: 'defend' })
+    const match = starterFor(version)({ turn, moves: { attack: attackAndWait } }, { events: ['endTurn'] })
+    match.move('ann', move('attack'))
+    const stateID = match.view('bob')._stateID
+
+    expect(() => match.move('ann', { event: 'endTurn' })).toThrow('That event has no effect now.')
+    match.move('bob', { move: 'defend', stateID })
+  })
+
+  it.each(['endStage', 'endPhase'])('an unchecked %s makes an honest player forfeit', (unchecked) => {
     const events = (_context: unknown, event: string) => event === unchecked
     expect(() => playRandomGames({ turnSeconds: 60, events })).toThrow(/"forfeit": "0"/)
   })
