@@ -41,10 +41,11 @@ function showLobby({ host = '', rematchOf }: Game) {
 }
 
 /** Keeps the result across a reload. */
-function saveResult(match: Game, reason: string, winner: string | undefined) {
+function saveResult(match: Game, reason: string, winner: string | undefined, isTimeUp = false) {
   const { me, players } = seating
   const isPlayedOut = reason === 'finished' && winner
-  const detail = isPlayedOut ? '' : (EARLY_ENDS[reason] ?? 'The server could not continue the game.')
+  const howWon = isTimeUp ? 'Time ran out, so the fewest cards win.' : ''
+  const detail = isPlayedOut ? howWon : (EARLY_ENDS[reason] ?? 'The server could not continue the game.')
   const status = winner === me ? 'You win!' : winner ? `${nameOf(winner)} wins` : 'Game over'
 
   sessionStorage['result'] = JSON.stringify({ status, detail, players, table: winner && match.state })
@@ -90,7 +91,7 @@ function run(match: Game) {
     setHash()
     // A player who withdraws from a rematch returns to the previous result.
     const isWithdrawal = match.rematchOf && !match.state
-    if (!isWithdrawal) saveResult(match, reason, result?.winner)
+    if (!isWithdrawal) saveResult(match, reason, result?.winner, result?.isTimeUp)
     element('rematch').hidden = !isWithdrawal && match.players.length - match.left.length < 2
     afterAnimations(showResultOrHome)
   })

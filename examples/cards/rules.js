@@ -3,7 +3,8 @@
  * @typedef {{ userId: string, isOpen?: boolean, isAway?: boolean, leftBy?: string }} Owner
  * @typedef {Owner & { hand: string[], misses: number }} Seat
  * @typedef {{ seats: Seat[], deck: string[], pile: string[], suit: string, turn: string }} Table
- * @typedef {Table & { deadlineMs: number, last?: { userId: string, action: string } }} State
+ * @typedef {{ deadlineMs: number, endsAtMs?: number }} Clock
+ * @typedef {Table & Clock & { last?: { userId: string, action: string } }} State
  * @typedef {'draw' | { card: string, suit?: string }} Move
  * @typedef {{ type: 'played', userId: string, card: string }} Played
  * @typedef {{ type: 'drew', userId: string, count: number }} Drew
@@ -11,8 +12,12 @@
  * @typedef {Played | Drew | Received} LogEntry
  * @typedef {import('gamemesh').RulesLogEntry<LogEntry>[]} Log
  * @typedef {import('gamemesh').RulesContext} Context
- * @typedef {import('gamemesh').RulesOutcome<State, { winner: string }, LogEntry>} Outcome
+ * @typedef {import('gamemesh').RulesOutcome<State, { winner: string, isTimeUp?: boolean }, LogEntry>} Outcome
  */
+/** Keep this below the queue's `max_minutes`, or a losing player could stall until the match expires. */
+const GAME_MS = 60 * 60_000
+/** Even a lone player's turns are timed for this long before the end, so that they cannot sit on an early lead. */
+const ENDGAME_MS = 15 * 60_000
 const TURN_MS = 20_000
 const COMPUTER_TURN_MS = 1_000
 const HAND_SIZE = 5
@@ -28,6 +33,10 @@ const NO_SEAT = { error: 'You have no seat.' }
 export function reduce(state, event, context) {
   // Only the `start` event has no state.
   if (state === null) return onStart(context)
+
+  // A game that was saved by an earlier version of these rules has no end yet.
+  state.endsAtMs ??= context.nowMs + GAME_MS
+  if (context.nowMs >= state.endsAtMs) return onTimeUp(state)
 
   switch (event.type) {
     case 'join':
@@ -52,8 +61,8 @@ export function reduce(state, event, context) {
  * @param {string} me
  */
 export function view(state, me) {
-  const { pile, suit, turn, last } = state
-  const deadlineMs = isTimed(state) ? state.deadlineMs : null
+  const { pile, suit, turn, last, endsAtMs = Infinity } = state
+  const deadlineMs = isTimed(state) ? Math.min(state.deadlineMs, endsAtMs) : null
   const own = seatOf(state, me)
   const seats = seatsAfter(state, me).filter((seat) => seat !== own)
 
@@ -104,8 +113,9 @@ function chooseMove({ hand, playable }) {
 
 /** @type {(context: Context) => Outcome} */
 function onStart(context) {
+  const endsAtMs = context.nowMs + GAME_MS
   /** @type {State} */
-  const state = { seats: [], deck: [...CARDS], pile: [], suit: '', turn: '', deadlineMs: 0 }
+  const state = { seats: [], deck: [...CARDS], pile: [], suit: '', turn: '', deadlineMs: 0, endsAtMs }
   for (const { userId } of context.players) addSeat(state, { userId }, context)
   // A player who found no opponent plays the computer, whose seat stays open for the next player.
   if (state.seats.length === 1) addSeat(state, { userId: COMPUTER, isOpen: true }, context)
@@ -175,9 +185,18 @@ function onTimer(state, context) {
   return isOut ? { ...seatComputer(state, seat, log), remove: [userId] } : keepPlaying(state, log)
 }
 
+/** @type {(state: State) => Outcome} */
+function onTimeUp(state) {
+  // The player to move comes last, so they cannot win a tie by running out the clock.
+  const winner = leaderOf(seatsAfter(state, state.turn))
+  state.turn = ''
+  state.last = { userId: winner, action: 'had the fewest cards when time ran out' }
+  return { state, result: { winner, isTimeUp: true } }
+}
+
 /** @type {(state: State, seat: Seat, context: Context) => Outcome} */
 function drawCard(state, seat, context) {
-  // Without this rule, a losing player could hoard every card that fits, and pass until the match expires.
+  // Without this rule, a losing player could hoard every card that fits, and pass until time runs out.
   const isDeckEmpty = state.deck.length === 0 && state.pile.length === 1
   if (isDeckEmpty && seat.hand.some((card) => fits(state, card)))
     return { error: 'The deck is empty, so you must play a card.' }
@@ -215,23 +234,25 @@ function playCard(state, { userId, hand }, move, context) {
 
 /** @type {(state: State, log?: Log) => Outcome} */
 function keepPlaying(state, log = []) {
-  const { seats, turn, deadlineMs } = state
+  const { seats, turn, deadlineMs, endsAtMs = Infinity } = state
   // An untimed game keeps running after its player closes the tab, and nobody wants to join that table.
   const isAnyoneHere = seats.some(({ isOpen, isAway }) => !isOpen && !isAway)
   const backfill = isAnyoneHere && seats.some(({ isOpen }) => isOpen)
 
   const turnStartMs = deadlineMs - TURN_MS
   if (isComputersTurn(state))
-    return { state, log, backfill, turn: [], timerAtMs: turnStartMs + COMPUTER_TURN_MS }
-  return { state, log, backfill, turn: [turn], timerAtMs: isTimed(state) ? deadlineMs : null }
+    return { state, log, backfill, turn: [], timerAtMs: Math.min(turnStartMs + COMPUTER_TURN_MS, endsAtMs) }
+
+  const timerAtMs = isTimed(state) ? Math.min(deadlineMs, endsAtMs) : endsAtMs - ENDGAME_MS
+  return { state, log, backfill, turn: [turn], timerAtMs }
 }
 
 /**
- * A turn has a time limit only if another person is waiting for it.
+ * A turn has a time limit if another person is waiting for it, or if the game is about to end.
  * @type {(state: State) => boolean}
  */
-function isTimed({ seats }) {
-  return seats.filter(({ isOpen }) => !isOpen).length > 1
+function isTimed({ seats, deadlineMs, endsAtMs = Infinity }) {
+  return seats.filter(({ isOpen }) => !isOpen).length > 1 || deadlineMs > endsAtMs - ENDGAME_MS
 }
 
 /** @type {(state: State) => boolean} */
@@ -253,8 +274,15 @@ function seatComputer(state, seat, log = []) {
   if (state.seats.some(({ isOpen }) => !isOpen)) return keepPlaying(state, log)
 
   // Without a result, the match would end as abandoned, and the last player could avoid a loss by leaving.
-  const leader = state.seats.reduce((best, other) => (other.hand.length < best.hand.length ? other : best))
-  return { state, log, result: { winner: leader.userId } }
+  return { state, log, result: { winner: leaderOf(state.seats) } }
+}
+
+/**
+ * Returns the owner of the first seat with the fewest cards.
+ * @type {(seats: Seat[]) => string}
+ */
+function leaderOf(seats) {
+  return seats.reduce((best, other) => (other.hand.length < best.hand.length ? other : best)).userId
 }
 
 /**

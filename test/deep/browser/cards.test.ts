@@ -8,6 +8,7 @@ import { expectAccessible } from '#support/browser/accessibility.ts'
 import { openBrowser } from '#support/browser/browser.ts'
 import {
   click,
+  LATECOMER,
   openAs,
   PHONE,
   SLEEPER,
@@ -275,6 +276,18 @@ it('[GAME-2661] says that an operator ended the game', async () => {
   expect(await callApi(main, `POST ${endPath}`, {}, token)).toMatchObject({ status: 200 })
 
   await status(host, 'An operator ended the game.')
+})
+
+it('[GAME-3240] says who won when time ran out', async () => {
+  const host = await open('Una', `${main.url}/cards?region=us#new`)
+  await status(host, 'Invite your friends')
+  const guest = await open(LATECOMER, host.url())
+  await click(host, 'Start the game')
+  await click(host, 'Draw')
+
+  await status(guest, 'You win!')
+  await status(host, `${LATECOMER} wins`)
+  await status(host, 'Time ran out, so the fewest cards win.')
 })
 
 it('[GAME-487] shows who is away, and lets the next player start if the host is', async () => {

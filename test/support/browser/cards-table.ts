@@ -7,6 +7,8 @@ import { readProjectFile } from '../project-files.ts'
 export const SLEEPER = 'Dee'
 /** This player starts with only one card, an 8. */
 export const WINNER = 'Max'
+/** A game with this player is out of time at its first move. */
+export const LATECOMER = 'Tim'
 export const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true } as const
 
 const importUrl = (path: string) => JSON.stringify(new URL(`../../../${path}`, import.meta.url).href)
@@ -24,9 +26,10 @@ export function reduce(state, event, context) {
   const random = () => stream.next()
   const outcome = rules.reduce(state, event, { ...context, random })
   const isComputerNext = outcome.turn?.length === 0
-  if (outcome.error || isComputerNext || outcome.timerAtMs === null) return outcome
+  if (outcome.error || isComputerNext || view(outcome.state, '').deadlineMs === null) return outcome
   const winner = outcome.state.seats.find(({ userId }) => userId === '${WINNER}')
   if (winner && event.type === 'start') winner.hand = ['8 of hearts']
+  if (outcome.state.seats.some(({ userId }) => userId === '${LATECOMER}')) outcome.state.endsAtMs = context.nowMs
   return { ...outcome, timerAtMs: outcome.state.turn === '${SLEEPER}' ? context.nowMs : null }
 }
 `

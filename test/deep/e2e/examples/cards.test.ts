@@ -10,6 +10,7 @@ const RULES = new URL('../../../../examples/cards/rules.js', import.meta.url)
 const CARD = /\w+ of (?:spades|hearts|clubs|diamonds)/g
 const MAX_EVENTS = 2_000
 const FIVE_MINUTES_MS = 300_000
+const HOUR_MS = 3_600_000
 
 function start(players: string[], seed = 1): Promise<Game> {
   return startMatch(RULES, { players, seed })
@@ -268,5 +269,81 @@ describe('the card game', () => {
     game.state = { ...game.state, suit: 'hearts' }
     game.move('ann', 'draw')
     expect(game.turn).toEqual(['bob'])
+  })
+})
+
+describe("the card game's deadline", () => {
+  /** Ann is to move, and the game ends in a second. */
+  async function nearTheEnd(handSizes: number[]): Promise<Game> {
+    const game = await start(['ann', 'bob', 'cat'])
+    const seats = game.state.seats.map((seat, index) => ({
+      ...seat,
+      hand: seat.hand.slice(0, handSizes[index]),
+    }))
+    game.state = { ...game.state, seats, endsAtMs: game.nowMs + 1_000 }
+    return game
+  }
+
+  it('[GAME-3240] ends the game after an hour, although a hoarder keeps it going', async () => {
+    const game = await start(['ann', 'hoarder'])
+    const endsAtMs = game.nowMs + HOUR_MS
+    const dealt = structuredClone(game.state)
+    dealt.seats[1]?.hand.push(...dealt.deck.splice(0, 20))
+
+    while (!game.endReason && game.nowMs < endsAtMs + FIVE_MINUTES_MS) {
+      // Taking the drawn card back stands in for a hoarder who always blocks Ann's last card.
+      game.state = { ...game.state, seats: structuredClone(dealt.seats), deck: [...dealt.deck] }
+      game.move(game.state.turn, 'draw')
+      expect(game.view('ann').deadlineMs).toBe(game.timerAtMs)
+      game.advance(Math.min(19_000, Number(game.timerAtMs) - game.nowMs))
+    }
+
+    expect([game.nowMs, game.result]).toEqual([endsAtMs, { winner: 'ann', isTimeUp: true }])
+  })
+
+  it.each([
+    [[1, 2, 2], 'ann'],
+    [[3, 2, 1], 'cat'],
+    [[2, 3, 2], 'cat'],
+    [[2, 2, 2], 'bob'],
+  ])('[GAME-3240] with hands of %j cards and Ann to move, lets %s win', async (handSizes, winner) => {
+    const game = await nearTheEnd(handSizes)
+    game.advance(1_000)
+    game.move('ann', 'draw')
+
+    expect(game.result).toEqual({ winner, isTimeUp: true })
+    expect(game.view('ann')).toMatchObject({ turn: '', playable: [], last: { userId: winner } })
+  })
+
+  it('[GAME-3240] gives the win to the computer that plays for a leader who has left', async () => {
+    const game = await nearTheEnd([1, 2, 2])
+    game.leave('ann')
+    game.state = { ...game.state, endsAtMs: game.nowMs + 500 }
+    runOutOfTime(game)
+
+    expect(game.result).toEqual({ winner: '\tComputer 1', isTimeUp: true })
+  })
+
+  it('[GAME-3241] does not let a lone player sit on a lead', async () => {
+    const game = await start(['ann'])
+    game.state = {
+      ...game.state,
+      seats: game.state.seats.with(0, { userId: 'ann', hand: ['8 of hearts'], misses: 0 }),
+    }
+
+    game.advance(45 * 60_000 - 1)
+    expect(game.view('ann')).toMatchObject({ hand: ['8 of hearts'], deadlineMs: null })
+    game.advance(FIVE_MINUTES_MS)
+    expect(Object(game.result).winner).toContain('Computer')
+  })
+
+  it('[GAME-3240] is added to a game that was saved without one', async () => {
+    const game = await start(['ann', 'bob'])
+    const { endsAtMs: _, ...saved } = game.state
+    game.state = saved
+    expect(game.view('ann').deadlineMs).toBe(saved.deadlineMs)
+
+    game.move('ann', 'draw')
+    expect([game.turn, game.state.endsAtMs]).toEqual([['bob'], game.nowMs + HOUR_MS])
   })
 })
