@@ -404,6 +404,24 @@ describe('an open table', () => {
     expect(() => match.join('cat')).toThrow('backfill is off')
   })
 
+  it('[DOC-3242] plays its last round before the match expires, even if every timer is late', async () => {
+    const [, queues = ''] = /## Run an open table.*?```json\n(.*?)```/s.exec(PAGE) ?? []
+    const { max_minutes: maxMinutes = 120 } = JSON.parse(queues).table
+    // With nobody connected, a timer waits for the next poll, as well as for a last move.
+    const latenessMs = 31_000
+
+    const match = await openTable()
+    let durationMs = 0
+    while (!match.endReason) {
+      const delayMs = Number(match.timerAtMs) - match.nowMs
+      durationMs += delayMs + latenessMs
+      match.advance(delayMs)
+    }
+
+    expect(match.endReason).toBe('finished')
+    expect(durationMs).toBeLessThan(maxMinutes * 60_000)
+  })
+
   it('[RULES-810] removes a player without chips, and rejects their return', async () => {
     const match = await openTable()
     while (match.players.length === 2 && !match.endReason) {
