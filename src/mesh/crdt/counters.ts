@@ -19,6 +19,7 @@ export class GCounter {
     return sumCounts(this.#counts)
   }
 
+  /** Pass `node.actor` as the actor. */
   increment(actor: string, by = 1): GCounter {
     return new GCounter(addToCount(this.#counts, actor, by))
   }
@@ -51,6 +52,7 @@ export class PnCounter {
     return sumCounts(this.#added) - sumCounts(this.#subtracted)
   }
 
+  /** Pass `node.actor` as the actor. */
   add(actor: string, by = 1): PnCounter {
     return by < 0
       ? new PnCounter(this.#added, addToCount(this.#subtracted, actor, -by))

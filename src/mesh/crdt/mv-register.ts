@@ -51,13 +51,13 @@ export class MvRegister<T> {
     return this.#context
   }
 
-  /** Writes a value that replaces all values this replica has seen. */
+  /** Writes a value that replaces all values this replica has seen. Pass `node.actor` as the actor. */
   write(actor: string, value: T): MvRegister<T> {
     const context = this.#context.increment(actor)
     return new MvRegister(this.#codec, [{ actor, counter: context.count(actor), value }], context)
   }
 
-  /** If there are multiple siblings, replaces them with the result of `merge`. */
+  /** If there are multiple siblings, replaces them with the result of `merge`. Pass `node.actor` as the actor. */
   resolve(actor: string, merge: (values: readonly T[]) => T): MvRegister<T> {
     return this.#siblings.length < 2 ? this : this.write(actor, merge(this.values))
   }

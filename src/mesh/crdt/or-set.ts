@@ -52,7 +52,7 @@ export class OrSet {
 
   /**
    * Adds an element under a new write ID (`Dot`). The new ID replaces the element's earlier IDs, because this add
-   * causally follows the earlier adds.
+   * causally follows the earlier adds. Pass `node.actor` as the actor.
    */
   add(actor: string, element: string): OrSet {
     if (!element.isWellFormed()) throw new RangeError('a set element must not contain unpaired surrogates')

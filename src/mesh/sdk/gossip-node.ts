@@ -152,6 +152,14 @@ export class GossipNode {
     return this.#runner.engine.self.generation
   }
 
+  /**
+   * The `actor` to pass when you update a counter, a set or a register. It changes whenever the node restarts. Do not
+   * use `name` instead, because a restarted node would reuse the IDs of its earlier writes, and lose data.
+   */
+  get actor(): string {
+    return `${this.name}/${this.generation}`
+  }
+
   async start(): Promise<void> {
     await this.#runner.start()
     if (Object.keys(this.#metadata).length > 0) this.#publishMetadata()
@@ -173,6 +181,8 @@ export class GossipNode {
   /**
    * Joins a mesh through the given seed addresses. Resolves with the number of seeds that accepted this node. If this
    * node is one of the seeds, it is not counted. Rejects with a `JoinError` if no seed accepts the node.
+   *
+   * It resolves before the mesh's keys have arrived, so use `watch` to wait for a key.
    *
    * After a successful join, the node keeps retrying each of these seeds that is not a live member, so a seed that
    * restarts becomes a member again. The node remembers its 64 most recent seeds.
