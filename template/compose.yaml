@@ -23,8 +23,9 @@ services:
       PLAYER_URL: https://${DOMAIN:?add your domain to .env}
       # Caddy reports each player's address.
       TRUST_PROXY: '${TRUST_PROXY:-1}'
-      # Startup errors use this prefix in the commands that they suggest.
-      GAMEMESH_COMMAND: docker compose run --rm game gamemesh
+      # Startup errors use this prefix in the commands that they suggest. A container gets a variable from the
+      # shell only if -e names it.
+      GAMEMESH_COMMAND: docker compose run --rm -e ACTIVE_SESSION_POLICY -e SESSION_TTL_SECONDS game gamemesh
     # These ports are for the console and for other servers. Docker bypasses the machine's firewall, so never set BIND
     # to a public address.
     ports:
