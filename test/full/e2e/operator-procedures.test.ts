@@ -1,5 +1,6 @@
 // Each test pastes commands from a guide, and then checks what has become of the data.
 import {
+  existsSync,
   globSync,
   mkdirSync,
   readdirSync,
@@ -215,21 +216,55 @@ itNeeding('a POSIX shell')(
   },
 )
 
-itNeeding('a POSIX shell', 'rsync')(
-  '[OPS-2824] an update copies the game, and no settings or data',
-  async () => {
-    const game = ['data.json', 'rules.ts']
-    const settings = ['.env', '.env.local', '.gamemesh-up.json', 'Caddyfile']
-    const data = ['data/file', 'data.cluster/file', 'data.old.1/file', 'backups/file', 'game.export']
-    for (const name of [...game, ...settings, ...data]) {
-      const path = join(folder, 'laptop', name)
+describe('an update', () => {
+  const game = ['data.json', 'rules.ts']
+  const settings = ['.env', '.env.local', '.gamemesh-up.json', 'Caddyfile']
+  const data = ['data/file', 'data.cluster/file', 'data.old.1/file', 'backups/file', 'game.export']
+
+  function createFiles(project: string, names: readonly string[]): void {
+    for (const name of names) {
+      const path = join(folder, project, name)
       mkdirSync(dirname(path), { recursive: true })
       writeFileSync(path, '')
     }
+  }
 
-    const update = documentedCommands(ONE_SERVER, 'rsync').replace('game.example:', '../')
-    expect(await paste(`cd laptop\n${update}`)).toMatchObject({ status: 0 })
+  async function update(): Promise<void> {
+    const command = documentedCommands(ONE_SERVER, 'rsync').replace('game.example:', '../')
+    expect(await paste(`cd laptop\n${command}`)).toMatchObject({ status: 0 })
+  }
+
+  itNeeding('a POSIX shell', 'rsync')('[OPS-2824] copies the game, and no settings or data', async () => {
+    createFiles('laptop', [...game, ...settings, ...data])
+    await update()
     expect(readdirSync(join(folder, 'my-game')).toSorted()).toEqual(game)
+  })
+
+  itNeeding('a POSIX shell', 'rsync')(
+    "[OPS-3200] removes deleted files, and keeps the machine's settings, data and build",
+    async () => {
+      const kept = [...game, ...settings, ...data, 'dist/index.html', 'node_modules/file']
+      const deleted = ['computer.ts', 'public/answers.json']
+      createFiles('laptop', game)
+      createFiles('my-game', [...kept, ...deleted])
+      await update()
+      expect([...kept, ...deleted].filter((name) => existsSync(join(folder, 'my-game', name)))).toEqual(kept)
+    },
+  )
+})
+
+itNeeding('Linux', 'permission to create a PID namespace')(
+  "[EMB-3203] a command in a second container reports that it has the server's process ID",
+  async () => {
+    const inContainer = 'unshare --pid --fork --kill-child gamemesh'
+    const { stdout } = await paste(`
+      export STORAGE=embedded DATA_DIR=volume/store HOST=127.0.0.1 PORT=0
+      ${inContainer} serve > server.log 2>&1 &
+      until gamemesh regions list || ! kill -0 $!; do sleep 0.2; done
+      ${inContainer} doctor
+      kill -9 $!`)
+
+    expect(stdout).toMatch(/same process ID \(1\).*docker compose exec/)
   },
 )
 

@@ -2,7 +2,9 @@ import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { Router } from 'express'
 import { parse } from 'yaml'
+import { settingsCommand } from '#src/cli/settings.ts'
 import { fixture } from '#support/backend/api-fixture.ts'
+import { documentedCommands } from '#support/guide-commands.ts'
 import { readProjectFile } from '#support/project-files.ts'
 import { longestStopMs, parseConfig, unknownVariables } from '#support/server-environment.ts'
 
@@ -42,6 +44,22 @@ describe("a generated project's deployment", () => {
     expect(unknownVariables(game.environment)).toEqual(['GAMEMESH_COMMAND'])
     expect(parseConfig(game.environment).allowedHosts).toEqual(['game.example'])
     expect(Number.parseInt(game.stop_grace_period) * 1000).toBeGreaterThan(longestStopMs(game.environment))
+  })
+
+  it("[OPS-3201] passes the settings of a suggested `settings --apply` to the command's container", () => {
+    const suggested = settingsCommand(game.environment, parseConfig(game.environment), 'apply', 'linux')
+    const names = (pattern: RegExp) => Array.from(suggested.matchAll(pattern), ([, name]) => name)
+
+    expect(names(/(\w+)=/g)).toEqual(['STORAGE', ...names(/ -e (\w+)/g)])
+  })
+
+  it('[OPS-3202] has no network in a rehearsed restore', () => {
+    const commands = documentedCommands('docs/operate/one-server.md', 'rehearsal')
+    const [, override = '', file] = /echo '(.*)' > (\S+)/.exec(commands) ?? []
+    const started = Object.keys(compose.services).filter((name) => !compose.services[name].profiles)
+
+    expect(commands).toContain(`COMPOSE_FILE=compose.yaml:${file} >> .env`)
+    for (const name of started) expect(parse(override).services[name]).toEqual({ network_mode: 'none' })
   })
 
   it('[CAS-43] waits an hour for Cassandra', () => {
