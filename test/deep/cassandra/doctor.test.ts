@@ -24,6 +24,31 @@ it('[SITE-21] doctor accepts a single node with group commit', async () => {
   expect(stdout).not.toMatch(/^warn/m)
 })
 
+it('[CAS-3220] doctor reports a keyspace that is missing or has no tables, and creates nothing', async () => {
+  await using other = await testKeyspace()
+  const listRows = (table: string) =>
+    other.cql(`SELECT * FROM system_schema.${table} WHERE keyspace_name = ?`, [other.name])
+  const runDoctor = () => callCli(['doctor'], { environment: other.env })
+  const report = { status: 1, stdout: expect.stringContaining(`keyspace ${other.name} has not been set up`) }
+
+  const missing = await runDoctor()
+  expect(await listRows('keyspaces')).toEqual([])
+  expect(missing).toMatchObject(report)
+
+  const replication = "{'class': 'SimpleStrategy', 'replication_factor': 1}"
+  await other.cql(`CREATE KEYSPACE ${other.name} WITH replication = ${replication}`)
+  expect(await runDoctor()).toMatchObject(report)
+  expect(await listRows('tables')).toEqual([])
+})
+
+// Another command, such as `token`, can create the tables before any server has saved its settings.
+it('[CAS-3220] doctor saves no settings in a keyspace that has none', async () => {
+  await keyspace.cql('TRUNCATE KS.settings')
+  const { stdout } = await callCli(['doctor'], { environment: keyspace.env })
+  expect(stdout).toMatch(/^ok +the store is available/m)
+  expect(await keyspace.cql('SELECT * FROM KS.settings')).toEqual([])
+})
+
 it('[UPG-102] doctor runs the rules on a match in Cassandra, and changes no row', async () => {
   await using cluster = new InProcessCluster({
     ...keyspace.env,

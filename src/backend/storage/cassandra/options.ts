@@ -33,7 +33,7 @@ export interface CassandraOptions {
   readonly serialConsistency: 'SERIAL' | 'LOCAL_SERIAL'
   /** Set if the operator guarantees that only one data center makes conditional writes. */
   readonly serialSingleDc?: boolean
-  /** Set to leave the pending schema steps of an existing keyspace to the servers. */
+  /** Set to leave the keyspace's creation, its pending schema steps and its first settings to the servers. */
   readonly skipSchemaUpgrade?: boolean
   /** The timeout for one statement. */
   readonly timeoutMs?: number

@@ -171,6 +171,10 @@ export class Schema {
     // because creating a table twice would give it two different IDs.
     await this.#waitForAgreement(node)
     if (comment === undefined) await this.#checkForeignTables(migrator, node)
+    if (this.#options.skipSchemaUpgrade)
+      throw new CassandraStartError(
+        `keyspace ${keyspace} has not been set up; check CASSANDRA_KEYSPACE, or start a server, which sets it up`,
+      )
     this.#log.info('creating or updating the Cassandra tables; this can take a minute', { keyspace })
     if (!(await this.replication())) await this.#createKeyspace(node)
     await this.#client.execute(createStepsTable(keyspace, isImport), [], node)

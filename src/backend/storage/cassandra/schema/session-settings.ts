@@ -18,11 +18,13 @@ const REGION_TABLE = 'region_table'
 export async function initSettings(values: ClusterValues, options: CassandraOptions): Promise<void> {
   const { sessionSettings: settings, regionTable = false } = options
   const keyspace = `keyspace ${keyspaceName(options)}`
-  const storedSettings =
-    parseSettings(await values.replace(SESSION_SETTINGS, undefined, JSON.stringify(settings))) ?? settings
+  // A command may have other variables than the servers, so settings that it saved could keep them from starting.
+  const init = async (name: string, value: string) =>
+    options.skipSchemaUpgrade ? ((await values.read(name)) ?? value) : values.replace(name, undefined, value)
+  const storedSettings = parseSettings(await init(SESSION_SETTINGS, JSON.stringify(settings))) ?? settings
   if (!sameSettings(storedSettings, settings))
     throw new SettingsMismatchError(keyspace, storedSettings, settings)
-  const storedRegionTable = await values.replace(REGION_TABLE, undefined, String(regionTable))
+  const storedRegionTable = await init(REGION_TABLE, String(regionTable))
   if (storedRegionTable === String(regionTable)) return
   throw new CassandraStartError(
     `${keyspace} was created with CASSANDRA_REGION_TABLE=${storedRegionTable}, which cannot be changed; ` +
