@@ -66,7 +66,7 @@ interface LoginService {
 /** Returns the guide's settings for a shared secret. */
 function sharedSecretEnv() {
   const [block = ''] = /^# Shared secret\n[^`]+/m.exec(readProjectFile(GUIDE)) ?? []
-  return parseEnv(block) as { PLAYER_KEY: string }
+  return parseEnv(block.replace('…', 'a-secret-of-32-characters-or-more')) as { PLAYER_KEY: string }
 }
 
 /** Runs the guide's code for a login service, with stand-ins for the parts that a studio writes itself. */
