@@ -18,7 +18,8 @@ const REGION_TABLE = 'region_table'
 export async function initSettings(values: ClusterValues, options: CassandraOptions): Promise<void> {
   const { sessionSettings: settings, regionTable = false } = options
   const keyspace = `keyspace ${keyspaceName(options)}`
-  // A command may have other variables than the servers, so settings that it saved could keep them from starting.
+  // Commands such as `doctor` set `skipSchemaUpgrade`. Their variables may differ from the servers', so settings that
+  // they saved could keep the servers from starting.
   const init = async (name: string, value: string) =>
     options.skipSchemaUpgrade ? ((await values.read(name)) ?? value) : values.replace(name, undefined, value)
   const storedSettings = parseSettings(await init(SESSION_SETTINGS, JSON.stringify(settings))) ?? settings
