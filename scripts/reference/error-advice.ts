@@ -128,7 +128,10 @@ export const ADVICE: Readonly<Record<ProblemCode, Advice>> = {
     'The request is so old that the server no longer knows whether it applied this `update_id`.',
     'Check the returned `state` to see whether your change was applied, before you send it again.',
   ],
-  match_ended: ['The match accepts no more moves or updates.', 'Read the match to get its result.'],
+  match_ended: [
+    'The match accepts no more moves or updates. Its chat closes five minutes later.',
+    'Read the match to get its result.',
+  ],
   match_not_started: [
     'The match is still a lobby, or it ended without having started.',
     'Wait for the host to start the lobby.',

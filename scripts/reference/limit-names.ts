@@ -6,6 +6,7 @@ import { MAX_DOWNLOADS_UNDER_LOAD, MAX_QUEUE_LENGTH } from '../../src/backend/ad
 import * as moves from '../../src/backend/admission/moves-in-flight.ts'
 import * as rates from '../../src/backend/admission/rate-limiter.ts'
 import { MAX_QUEUED_CALLS_PER_USER } from '../../src/backend/admission/user-queue.ts'
+import { CONVERSATION_RATE } from '../../src/backend/chat/chat.ts'
 import { MAX_CONSOLES } from '../../src/backend/console/console-feeds.ts'
 import { MAX_MESSAGES_PER_SECOND } from '../../src/backend/live/feed.ts'
 import { MAX_WAITING_LENGTH } from '../../src/backend/live/live-feeds.ts'
@@ -55,6 +56,12 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     protects: "The opponents' moves, from a flood of moves",
     size: `${MOVES_PER_SECOND} per second, including illegal ones and retries. The legal moves that your backend sends for a player have the same limit.`,
     advice: 'Combine rapid inputs into one move.',
+  },
+  player_chat: {
+    response: '429',
+    protects: "The other members, from one player's chat",
+    size: `${rate(rates.CHAT.player)}. Chat does not count toward \`player_requests\`.`,
+    advice: 'Keep the text in the input field, so that the player can send it again.',
   },
   player_rules_time: {
     response: '429',
@@ -129,7 +136,7 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
   address_requests: {
     response: '429 or 4429',
     protects: "The server's CPU time, from the requests and messages of many guests",
-    size: `${rate(rates.REQUESTS.address)}, in [units](#cost-of-a-request). Each connected guest first uses a reserve of ${rate(rates.REQUESTS.reserve)}.`,
+    size: `${rate(rates.REQUESTS.address)}, in [units](#cost-of-a-request). Each connected guest first uses a reserve of ${rate(rates.REQUESTS.reserve)}. Chat messages have a separate allowance of the same size.`,
     advice: TRY_ACCOUNTS,
   },
   address_bytes: {
@@ -180,6 +187,12 @@ const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     protects: 'The store, from servers that keep writing one match or ticket at the same time',
     size: `${MAX_ATTEMPTS} attempts for each request for a ticket or a lobby's start. Moves and state updates retry until their deadlines.`,
     advice: 'Nothing, unless it lasts. Then look for a loop that changes one match or ticket.',
+  },
+  match_chat: {
+    response: '429',
+    protects: "The server's CPU time, from the chat of one large match",
+    size: `${rate(CONVERSATION_RATE)}, where a message counts once for each member. Messages from other servers count too, and are dropped beyond the limit.`,
+    advice: 'Look for a flood, and reject its senders in `beforeChat`.',
   },
 
   request_queue: {

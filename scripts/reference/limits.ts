@@ -17,6 +17,7 @@ import {
   MAX_QUEUED_BYTES,
   PLAYERS_BYTES_PER_SECOND,
   SLOW_CLIENT_TIMEOUT_MS,
+  MAX_UNCONFIRMED_CHAT_BYTES,
 } from '../../src/backend/live/feed.ts'
 import { REJECTION_COST } from '../../src/backend/live/live-feeds.ts'
 import { MAX_MESSAGE_BYTES, MAX_WATCHED_PLAYERS } from '../../src/backend/live/protocol.ts'
@@ -41,6 +42,7 @@ import {
   CACHE_MS as PAGE_CACHE_MS,
   QUERY_SLOTS,
 } from '../../src/backend/matchmaking/lobby-list/lobby-list.ts'
+import { CHAT_AFTER_END_MS } from '../../src/backend/chat/conversation.ts'
 import { MAX_SPECTATED_MATCHES } from '../../src/backend/matches/spectators/spectator-cache.ts'
 import { DELIVERY_TIMEOUT_MS, GIVE_UP_AFTER_MS } from '../../src/backend/matches/webhooks/retries.ts'
 import { MAX_QUEUED_PER_PLAYER } from '../../src/backend/matches/writes/limits.ts'
@@ -56,7 +58,7 @@ import {
 } from '../../src/backend/players/player.ts'
 import { MAX_KNOWN_SERVERS } from '../../src/backend/regions/discovery/known-servers.ts'
 import { MAX_OUTPUT_LINES } from '../../src/backend/rules-vm/messages.ts'
-import { MAX_NAME_LENGTH } from '../../src/backend/schemas/match-requests.ts'
+import { MAX_CHAT_LENGTH, MAX_NAME_LENGTH } from '../../src/backend/schemas/match-requests.ts'
 import { MAX_PAGE_SIZE } from '../../src/backend/schemas/session-list.ts'
 import { MAX_MEASURED_REGIONS } from '../../src/backend/schemas/session.ts'
 import { MAX_RELOCATIONS_KEPT, MAX_USER_ID_LENGTH } from '../../src/backend/sessions/session.ts'
@@ -233,6 +235,19 @@ const SUBJECTS: readonly Subject[] = [
         'Matches that spectators watch on one server',
         `${count(MAX_SPECTATED_MATCHES)}, or fewer if they have both large views and many players`,
         `Polls of further matches get ${problem('overloaded')}.`,
+      ],
+    ],
+  },
+  {
+    title: 'Chat',
+    rows: [
+      ['Length of a message', `${MAX_CHAT_LENGTH} characters`, problem('invalid_request')],
+      ['Messages from one player', rate(rates.CHAT.player), problem('rate_limited')],
+      ['Time after the end of a match', time(CHAT_AFTER_END_MS), problem('match_ended')],
+      [
+        'Chat that a socket has not read yet',
+        `About ${bytes(MAX_UNCONFIRMED_CHAT_BYTES)}`,
+        'The socket misses further messages until it has caught up.',
       ],
     ],
   },

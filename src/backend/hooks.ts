@@ -4,12 +4,13 @@ import type { Logger } from '../base/logger-port.ts'
 import type { RequestContext } from '../base/request-context.ts'
 import { runGuarded, within } from '../base/runtime-port.ts'
 import { isClientError, RequestRejectedError } from '../platform/http/problems.ts'
+import type { ChatGuard } from './chat/chat.ts'
 import type { EndReason } from './matches/match.ts'
 import type { WebhookClient } from './matches/ports.ts'
 import type { OnTask } from './matches/tasks/on-task.ts'
 import type { Queue, Queues } from './matchmaking/queue.ts'
 import type { TicketGuard } from './matchmaking/ticket-service.ts'
-import { ticketChanges } from './schemas/match-requests.ts'
+import { chatText, ticketChanges } from './schemas/match-requests.ts'
 import type { SessionListener } from './sessions/session-events.ts'
 import type { StartGuard } from './sessions/session-service.ts'
 import type { Session } from './sessions/session.ts'
@@ -19,6 +20,8 @@ export interface Hooks<Game = unknown> {
   readonly beforeStart?: BeforeStart
   /** Can reject a ticket, or set its skill, data and profile. */
   readonly beforeTicket?: BeforeTicket
+  /** Can reject a chat message, or replace its text. */
+  readonly beforeChat?: BeforeChat
   /** Runs after a session starts, relocates or ends. */
   readonly onSessionEvent?: OnSessionEvent
   /** Receives the results of matches, and turn notifications. */
@@ -75,6 +78,23 @@ export interface TicketChanges {
    * Up to 256 bytes of JSON. Unless you return a profile, the player can replace theirs in a lobby without this hook.
    */
   readonly profile?: unknown
+}
+
+/**
+ * Runs before a member's chat message is delivered. It can reject the message as `BeforeStart` does, or return another
+ * text of 1 to 500 characters. If it fails, or returns any other value, nobody receives the message. The server logs
+ * the error of a hook that fails, so keep the text out of your errors.
+ */
+export type BeforeChat = (message: ChatAttempt) => string | void | Promise<string | void>
+
+export interface ChatAttempt {
+  readonly userId: string
+  readonly matchId: string
+  readonly queue: string
+  readonly status: 'lobby' | 'running' | 'ended'
+  readonly text: string
+  /** Aborts when the request times out or the client disconnects. */
+  readonly signal: AbortSignal
 }
 
 /**
@@ -189,6 +209,19 @@ export function guardTickets(beforeTicket: BeforeTicket): TicketGuard {
       ...(profile !== undefined && { profileJson: profile, isProfileLocked: true }),
     }
   }
+}
+
+export function guardChat(beforeChat: BeforeChat): ChatGuard {
+  return (message, match, context) =>
+    runHook('beforeChat', context, async (signal) => {
+      const status = match.status === 'lobby' || match.status === 'ended' ? match.status : 'running'
+      const text = await beforeChat({ ...message, queue: match.queue, status, signal })
+      if (text === undefined) return message.text
+
+      const { data, error } = chatText.safeParse(text)
+      if (error) throw new TypeError(`The text that the hook returns ${error.issues[0]?.message}.`)
+      return data
+    })
 }
 
 /** Runs a hook within the request's deadline. If the hook fails or times out, the request fails. */

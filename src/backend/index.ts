@@ -3,8 +3,10 @@ export type { Logger } from '../base/logger-port.ts'
 export type { Caller, Role } from '../platform/http/callers.ts'
 export { ConfigError, loadConfig, type ServerConfig } from './config/server-config.ts'
 export type {
+  BeforeChat,
   BeforeStart,
   BeforeTicket,
+  ChatAttempt,
   MatchEndedEvent,
   MatchEvent,
   MatchTurnEvent,

@@ -113,7 +113,7 @@ export function memoryMatchmaking(
   const deps: ServerDeps = {
     ...memoryMatchPorts(),
     region: 'eu',
-    loadShedder: { admitTimer: async () => {} },
+    loadShedder: { admitTimer: async () => {}, admitWhenIdle: async () => {} },
     storeLimit: { current: MAX_LIMIT },
     load: idleLoad(),
     health: { problem: undefined, clock: { isSwitching: false } },

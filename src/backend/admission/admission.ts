@@ -3,7 +3,7 @@
 // 1. Who pays (`allowance.ts`). Every request of a player is charged to that player. Anyone can create many guests, so
 //    a guest's request is also charged to their address. If either cannot pay, the request gets 429 before it joins any
 //    shared work, so one player's flood costs the others almost nothing. `rate-limiter.ts` charges for requests,
-//    sessions, tickets and sockets, `byte-budgets.ts` for bytes, and `move-gate.ts` for moves.
+//    chat, sessions, tickets and sockets, `byte-budgets.ts` for bytes, and `move-gate.ts` for moves.
 //
 // 2. Who goes first (`deadlines.ts`). A request can wait in front of each resource that is scarce: the event loop
 //    (`load-shedder.ts`), its sender's share of the link to the store (`transfer-windows.ts`), and the store itself
@@ -30,6 +30,7 @@ export const LIMIT_OWNERS = {
   player_requests: 'player',
   player_bytes: 'player',
   player_moves: 'player',
+  player_chat: 'player',
   player_rules_time: 'player',
   player_sockets: 'player',
   socket_messages: 'player',
@@ -52,6 +53,7 @@ export const LIMIT_OWNERS = {
   state_updates: 'match',
   game_server_requests: 'match',
   write_conflicts: 'match',
+  match_chat: 'match',
 
   request_queue: 'server',
   download_queue: 'server',

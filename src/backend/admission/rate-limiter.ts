@@ -29,6 +29,17 @@ export const REQUESTS = {
   reserve: { burstUnits: 30, msPerUnit: 500 },
 } satisfies Rates
 
+/** Chat has its own allowance, or a talkative guest would use up the reserve that pays for their moves. */
+export const CHAT = {
+  player: {
+    name: 'player_chat',
+    message: 'a player can send 10 chat messages at once, and then 2 per second',
+    burstUnits: 10,
+    msPerUnit: 500,
+  },
+  address: REQUESTS.address,
+} satisfies Rates
+
 export const NEW_GUESTS = slowRate('address_guests', 'new guests from this address', 300, 3_000)
 
 /** A guest's sessions and tickets have their own limits, because they stay in the store. */
@@ -79,6 +90,7 @@ export function readingCost(rows: number): number {
  */
 export class RateLimiter {
   readonly #requests: Allowance
+  readonly #chat: Allowance
   readonly #stored: Record<StoredKind, Allowance>
   readonly #bytes: ByteBudgets
   readonly #newGuests: TokenBuckets
@@ -90,6 +102,7 @@ export class RateLimiter {
 
   constructor(clock: Pick<Runtime, 'monotonicNowMs'>) {
     this.#requests = new Allowance(clock, REQUESTS)
+    this.#chat = new Allowance(clock, CHAT)
     this.#stored = {
       sessions: new Allowance(clock, STORED.sessions),
       tickets: new Allowance(clock, STORED.tickets),
@@ -124,6 +137,12 @@ export class RateLimiter {
     // Counting the values takes time too, so a rejected request must not get this far.
     const valueUnits = Math.floor((json.match(VALUE_START)?.length ?? 0) / JSON_VALUES_PER_UNIT)
     this.#requests.chargeAddress(caller.guestNetwork, valueUnits)
+  }
+
+  /** Counts one chat message, instead of `charge`. */
+  chargeChat(caller: Caller): void {
+    if (caller.kind === 'player')
+      this.#chat.charge({ userId: caller.userId, address: caller.guestNetwork }, 1)
   }
 
   /** Returns the byte budget for one request or message. Only players have one. */

@@ -130,6 +130,11 @@ const FIELDS = {
     false,
     'Whether backfill can seat a player in a match that they left, or from which its rules removed them. The player returns to the same team. It applies to matches that are created after you set it.',
   ),
+  chat: field(
+    BOOLEAN,
+    false,
+    'Whether the members can chat in the lobby, during the match, and for five minutes after its end. It cannot be combined with `async` or `allocator`.',
+  ),
   rules: optional(
     PATH,
     'The rules module that runs the matches on the servers. It cannot be combined with `allocator`.',

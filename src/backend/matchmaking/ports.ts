@@ -17,6 +17,8 @@ export interface TicketFeed extends MatchFeed {
   openFreeBudget(): ByteBudget | undefined
   /** Sends only what the socket does not have yet. */
   sendTicket(state: TicketState): void
+  /** Drops the message if the socket is slow. */
+  sendChat(message: string): void
 }
 
 export interface QueueSize {

@@ -17,6 +17,7 @@ export interface Queue extends MatchConfig {
   readonly timeoutMs: number
   readonly ticketsBy: 'player' | 'operator'
   readonly allowsLobbies: boolean
+  readonly hasChat?: true | undefined
 }
 
 export type Queues = ReadonlyMap<string, Queue>

@@ -14,6 +14,7 @@ import { MAX_SKILL, MAX_TICKET_DATA_BYTES } from '../matchmaking/queue.ts'
 import { latencies, queryInteger, sessionIdInput, userId } from './session.ts'
 
 export const MAX_NAME_LENGTH = 64
+export const MAX_CHAT_LENGTH = 500
 
 function integer(min: number, max = Number.MAX_SAFE_INTEGER) {
   const message = `must be an integer ${max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`}`
@@ -259,6 +260,18 @@ export const moveRequest = z
 export const moveMessage = moveRequest
   .omit({ user_id: true })
   .extend({ type: z.literal('move'), ...matchParams.shape })
+
+/** Counts code points, as JSON Schema does. */
+export const chatText = z
+  .string('must be a string')
+  .refine(
+    (text) => text !== '' && Array.from(text).length <= MAX_CHAT_LENGTH,
+    `must be from 1 to ${MAX_CHAT_LENGTH} characters long`,
+  )
+  .refine((text) => text.isWellFormed(), 'must not contain lone surrogates')
+  .meta({ minLength: 1, maxLength: MAX_CHAT_LENGTH, example: 'One more?' })
+
+export const chatRequest = z.strictObject({ text: chatText, user_id: memberId }).meta({ id: 'ChatRequest' })
 
 export const backfillRequest = z
   .strictObject({

@@ -13,6 +13,7 @@ import { UndiciRegionClient } from '../forwarding/undici-region-client.ts'
 import {
   addTaskHookToDigests,
   emitSessionEvents,
+  guardChat,
   guardStarts,
   guardTickets,
   type Hooks,
@@ -47,7 +48,7 @@ interface ServerState {
 /** Opens the tracer, the store and the HTTP client. `lifecycle` closes them in reverse order. */
 export async function openServices(
   config: ServerConfig,
-  { beforeStart, beforeTicket, onSessionEvent, onMatchEvent, onTask }: Hooks,
+  { beforeStart, beforeTicket, beforeChat, onSessionEvent, onMatchEvent, onTask }: Hooks,
   { log, lifecycle, port, isStopping, signal }: ServerState,
 ): Promise<ComposeDeps> {
   const tracer = await openTracer(config, lifecycle, log)
@@ -112,6 +113,7 @@ export async function openServices(
       allocator: webhookClient,
       tokenKey,
       guardTicket: beforeTicket && guardTickets(beforeTicket),
+      guardChat: beforeChat && guardChat(beforeChat),
       metrics: metrics.matches,
       tracer,
     },

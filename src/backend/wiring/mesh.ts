@@ -16,6 +16,7 @@ export function meshParticipant(
     matches: matchmaking.matches.receive,
     offers: matchmaking.receiveOffers,
     scores: (json) => cluster.scoreRouter.receive(json),
+    chat: (json) => matchmaking.appDeps.chat.receive(json),
     // The acknowledgment is the response.
     ping: () => {},
   }

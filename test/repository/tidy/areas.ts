@@ -22,6 +22,7 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/backend/regions/', 4.1],
   ['src/backend/matches/', 4.15],
   ['src/backend/matchmaking/', 4.17],
+  ['src/backend/chat/', 4.18],
   ['src/backend/admission/', 4.25],
   ['src/backend/auth/', 4.25],
   ['src/backend/schemas/', 4.2],

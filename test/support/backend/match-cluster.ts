@@ -77,6 +77,7 @@ export function createCluster(
     responseMs: { main: 0, regional: 0 },
     load: idleLoad(),
     admitTimer: async (_server: string) => {},
+    admitWhenIdle: async () => {},
     problem: undefined as HealthProblem | undefined,
     clock: { isSwitching: false },
     isMainAlive: true,
@@ -103,7 +104,9 @@ export function createCluster(
     if (isLost) return timeOut()
 
     const receive = () => {
-      if (topic === 'matches') (name === 'main' ? main : regional).matches.receive(json)
+      const server = name === 'main' ? main : regional
+      if (topic === 'matches') server.matches.receive(json)
+      if (topic === 'chat') server.appDeps.chat.receive(json)
       return true
     }
     const responseMs = faults.responseMs[name === 'main' ? 'main' : 'regional']
@@ -122,7 +125,10 @@ export function createCluster(
         store: faults.store,
         health: faults,
         load: faults.load,
-        loadShedder: { admitTimer: () => faults.admitTimer(self) },
+        loadShedder: {
+          admitTimer: () => faults.admitTimer(self),
+          admitWhenIdle: () => faults.admitWhenIdle(),
+        },
         metrics: metrics[self],
         onTask: taskHooks[self],
         reportDiscard: (kind) => void discards.push(kind),

@@ -74,14 +74,7 @@ export function createMiddleware({
   })
   return {
     ...auth,
-    allowStrictly(...roles) {
-      const allow = auth.allow(...roles)
-      return async (req, res, next) => {
-        await allow(req, res, () => {})
-        if (res.locals.caller.kind !== 'anonymous') authorize(res.locals.caller, roles, req.method)
-        next()
-      }
-    },
+    allowStrictly: strictly(auth),
     json: jsonBody(bodyOptions),
     jsonBytes: jsonBytes(bodyOptions),
     matchBytes: jsonBytes({
@@ -95,6 +88,18 @@ export function createMiddleware({
     shedLoad: loadShedder.middleware,
     newcomers,
     charge,
+  }
+}
+
+/** See `Middleware.allowStrictly`. */
+export function strictly(auth: Auth): Middleware['allowStrictly'] {
+  return (...roles) => {
+    const allow = auth.allow(...roles)
+    return async (req, res, next) => {
+      await allow(req, res, () => {})
+      if (res.locals.caller.kind !== 'anonymous') authorize(res.locals.caller, roles, req.method)
+      next()
+    }
   }
 }
 

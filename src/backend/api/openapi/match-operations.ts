@@ -12,6 +12,7 @@ import { lobbyListQuery, lobbyListResponse } from '../../schemas/lobby-list.ts'
 import {
   backfillRequest,
   cancelQuery,
+  chatRequest,
   ticketQuery,
   endRequest,
   leaveRequest,
@@ -319,6 +320,28 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
       429: retryableResponse(
         'The player exceeded the rate limit, or one change per second after a burst of ten.',
       ),
+    },
+  },
+  {
+    ...MATCH_ROUTE,
+    method: 'post',
+    path: '/game/matches/{match_id}/chat',
+    roles: ['player', 'operator'],
+    operationId: 'sendChat',
+    summary: 'Send a chat message',
+    description:
+      'Each connected member, including the sender, gets a `chat` message on their socket. The text is not stored. Do not retry if the outcome is unknown, because the members could get the message twice.',
+    requestBody: jsonBody(chatRequest),
+    responses: {
+      204: { description: 'The message is on its way.' },
+      ...BODY_ERRORS,
+      403: problemResponse('The queue does not set `chat`, or the player has left or was removed.'),
+      404: MATCH_RESPONSES[404],
+      409: problemResponse('The match ended more than five minutes ago (`match_ended`).'),
+      429: retryableResponse(
+        'The player exceeded two messages per second after a burst of ten, or the members together sent too many.',
+      ),
+      503: UNAVAILABLE,
     },
   },
   {

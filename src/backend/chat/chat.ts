@@ -1,0 +1,148 @@
+// Chat is never stored. Suppose that Ann, on `eu`, writes to Bob, on `us`:
+//
+// 1. `eu` takes the members from the match's row, which it usually has in memory (`conversation.ts`).
+// 2. It sends the message to Ann's sockets, and to the servers that the row names for the others (`chat-outbox.ts`).
+// 3. `us` checks that Bob's ticket still leads to this conversation, and sends the message to his sockets.
+//
+// No step is retried or waits for room, so a message arrives at most once, and never delays a move. Decision 33
+// explains the limits.
+import { z } from 'zod'
+import type { ReportDiscard } from '../../base/discards.ts'
+import { tryParseJson } from '../../base/exact-json.ts'
+import type { RequestContext } from '../../base/request-context.ts'
+import { type Deadline, runGuarded } from '../../base/runtime-port.ts'
+import { TokenBuckets } from '../../base/token-buckets.ts'
+import { entryList, readEntries, readValue } from '../../platform/tolerant-reader.ts'
+import { LimitError } from '../admission/admission.ts'
+import { MatchRejectedError } from '../matches/errors.ts'
+import type { LocalMatches } from '../matches/local-matches.ts'
+import { checkNotLeft, checkReader } from '../matches/match-access.ts'
+import type { Match, Member } from '../matches/match.ts'
+import type { FollowedTickets } from '../matchmaking/followed-tickets.ts'
+import type { Queues } from '../matchmaking/queue.ts'
+import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
+import { ChatOutbox, type ChatOutboxDeps } from './chat-outbox.ts'
+import { conversationId, conversationMembers, isInConversation } from './conversation.ts'
+
+/** A message costs one unit for each recipient, so 100 members can together send 10 messages per second. */
+export const CONVERSATION_RATE = { burstUnits: 2_000, msPerUnit: 1 }
+
+const CONVERSATION_FULL = new LimitError(
+  'rate_limited',
+  'match_chat',
+  'The members of this match are sending too many messages. Try again in a moment.',
+  1,
+)
+
+const batchSchema = z.object({ deliveries: entryList })
+const deliverySchema = z.object({
+  matchId: z.string(),
+  userId: z.string(),
+  text: z.string(),
+  to: z.array(z.string()),
+})
+
+/** One message, and its recipients on one server. `matchId` is the ID of the conversation. */
+type Delivery = z.output<typeof deliverySchema>
+
+export interface SentMessage {
+  readonly matchId: string
+  readonly userId: string
+  readonly text: string
+}
+
+/** Runs before a message is delivered. It returns the text to deliver, or throws to reject the message. */
+export type ChatGuard = (message: SentMessage, match: Match, context: RequestContext) => Promise<string>
+
+export interface ChatDeps extends ChatOutboxDeps {
+  readonly queues: Queues
+  readonly localMatches: Pick<LocalMatches, 'readProbableRow'>
+  readonly tickets: Pick<FollowedTickets, 'find'>
+  readonly discovery: Pick<ServerDiscovery, 'peerName' | 'send'>
+  readonly guardChat?: ChatGuard | undefined
+  readonly loadShedder: { admitWhenIdle(): Promise<void> }
+  readonly reportDiscard: ReportDiscard
+}
+
+export class Chat {
+  readonly #deps: ChatDeps
+  readonly #outbox: ChatOutbox
+  readonly #conversationRates: TokenBuckets
+
+  constructor(deps: ChatDeps) {
+    this.#deps = deps
+    this.#outbox = new ChatOutbox(deps)
+    this.#conversationRates = new TokenBuckets(deps.runtime, CONVERSATION_RATE)
+  }
+
+  /** Resolves once the message is on its way. If it throws, nobody has received the message. */
+  async send(message: SentMessage, context: RequestContext): Promise<void> {
+    const { discovery, guardChat } = this.#deps
+    const { match, members } = await this.#readConversation(message, context.deadline)
+    const matchId = conversationId(match)
+    const to = userIdsOf(members)
+    if (!this.#conversationRates.tryCharge(matchId, to.length)) throw CONVERSATION_FULL
+
+    const text = (await guardChat?.(message, match, context)) ?? message.text
+    const delivery = { matchId, userId: message.userId, text, to }
+    // A member can have a socket here that the row does not name.
+    this.#deliver(delivery)
+
+    const byPeer = Map.groupBy(members, ({ server }) => server && discovery.peerName(server))
+    for (const [peerName, group] of byPeer)
+      if (peerName) this.#outbox.add(peerName, JSON.stringify({ ...delivery, to: userIdsOf(group) }))
+  }
+
+  /** Handles a batch from another server. An overloaded server drops it. */
+  receive(json: string): void {
+    const { loadShedder, runtime } = this.#deps
+    const deliver = () => this.#deliverBatch(json)
+    runGuarded(runtime, () => loadShedder.admitWhenIdle().then(deliver, () => {}))
+  }
+
+  #deliverBatch(json: string): void {
+    const { reportDiscard } = this.#deps
+    const batch = readValue(batchSchema, tryParseJson(json), 'chat_message', reportDiscard)
+    for (const delivery of readEntries(
+      deliverySchema,
+      batch?.deliveries ?? [],
+      'chat_message',
+      reportDiscard,
+    ))
+      // Each server counts by itself, so guests who send through 100 servers could otherwise multiply the rate here.
+      if (this.#conversationRates.tryCharge(delivery.matchId, delivery.to.length)) this.#deliver(delivery)
+  }
+
+  /** Throws unless the sender is in the conversation. It makes no serial read, so a stranger cannot delay the match. */
+  async #readConversation({ matchId, userId }: SentMessage, deadline: Deadline) {
+    const { queues, localMatches, runtime } = this.#deps
+    const sender = { kind: 'player', userId } as const
+    const match = checkReader(await localMatches.readProbableRow(matchId, deadline), matchId, sender)
+    if (!queues.get(match.queue)?.hasChat)
+      throw new MatchRejectedError(
+        'forbidden',
+        `The queue "${match.queue}" has no chat. To turn it on, set "chat": true in the MATCH_QUEUES file.`,
+      )
+
+    const id = conversationId(match)
+    const ended = id === matchId ? undefined : await localMatches.readProbableRow(id, deadline)
+    const members = conversationMembers(ended ? [match, ended] : [match], runtime.wallNowMs())
+    if (members.some((member) => member.userId === userId)) return { match, members }
+
+    checkNotLeft(match, sender)
+    throw new MatchRejectedError('match_ended', 'The match has ended, and its chat has closed.')
+  }
+
+  #deliver({ matchId, userId, text, to }: Delivery): void {
+    const json = JSON.stringify({ type: 'chat', match_id: matchId, user_id: userId, text })
+    for (const recipientId of to) {
+      const ticket = this.#deps.tickets.find(recipientId)
+      const state = ticket?.state
+      if (state && isInConversation(state, matchId)) ticket.sendChat(json)
+    }
+  }
+}
+
+function userIdsOf(members: readonly Member[]): string[] {
+  return [...new Set(members.map(({ userId }) => userId))]
+}
