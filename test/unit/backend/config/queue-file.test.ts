@@ -156,6 +156,20 @@ describe('the MATCH_QUEUES file', () => {
     ])
   })
 
+  it('[CHAT-3277] turns on chat only on request, and not with async or an allocator', () => {
+    const errorsWith = (settings: object) =>
+      errorsFor(environmentWith({ duel: { ...DUEL, chat: true, ...settings } }))
+    expect(errorsWith({ allocator: 'https://a.example' })).toContainEqual(
+      expect.stringContaining('chat and allocator cannot both be set'),
+    )
+    expect(errorsWith({ async: true })).toContainEqual(
+      expect.stringContaining('chat does not apply to an async queue'),
+    )
+
+    const { queues } = loadConfig(environmentWith({ duel: DUEL, talk: { ...DUEL, chat: true } })).getSecrets()
+    expect([queues?.get('duel')?.hasChat, queues?.get('talk')?.hasChat]).toEqual([undefined, true])
+  })
+
   it('[RULES-6] reports a rules module once, however many queues use it', () => {
     const queues = { duel: { ...DUEL, rules: './missing.js' }, blitz: { ...DUEL, rules: 'missing.js' } }
     expect(errorsFor(environmentWith(queues))).toEqual([
