@@ -89,8 +89,10 @@ export type BeforeChat = (message: ChatAttempt) => string | void | Promise<strin
 
 export interface ChatAttempt {
   readonly userId: string
+  /** In a rematch's lobby, this is the ID of the ended match, whose conversation that lobby continues. */
   readonly matchId: string
   readonly queue: string
+  /** The status of that match, so a rematch's lobby counts as `ended`. */
   readonly status: 'lobby' | 'running' | 'ended'
   readonly text: string
   /** Aborts when the request times out or the client disconnects. */

@@ -4,8 +4,8 @@
 // 2. It sends the message to Ann's sockets, and to the servers that the row names for the others (`chat-outbox.ts`).
 // 3. `us` checks that Bob's ticket still leads to this conversation, and sends the message to his sockets.
 //
-// No step is retried or waits for room, so a message arrives at most once, and never delays a move. Decision 33
-// explains the limits.
+// No step is retried, so a message arrives at most once. Decision 33 explains the limits that keep chat from delaying
+// moves.
 import { z } from 'zod'
 import type { ReportDiscard } from '../../base/discards.ts'
 import { tryParseJson } from '../../base/exact-json.ts'
@@ -78,12 +78,12 @@ export class Chat {
   /** Resolves once the message is on its way. If it throws, nobody has received the message. */
   async send(message: SentMessage, context: RequestContext): Promise<void> {
     const { discovery, guardChat } = this.#deps
-    const { match, members } = await this.#readConversation(message, context.deadline)
-    const matchId = conversationId(match)
+    const { matchId, match, members } = await this.#readConversation(message, context.deadline)
+    const text = (await guardChat?.({ ...message, matchId }, match, context)) ?? message.text
+    // The hook comes first, so that the players whom it rejects cannot silence the others.
     const to = userIdsOf(members)
     if (!this.#conversationRates.tryCharge(matchId, to.length)) throw CONVERSATION_FULL
 
-    const text = (await guardChat?.(message, match, context)) ?? message.text
     const delivery = { matchId, userId: message.userId, text, to }
     // A member can have a socket here that the row does not name.
     this.#deliver(delivery)
@@ -113,7 +113,10 @@ export class Chat {
       if (this.#conversationRates.tryCharge(delivery.matchId, delivery.to.length)) this.#deliver(delivery)
   }
 
-  /** Throws unless the sender is in the conversation. It makes no serial read, so a stranger cannot delay the match. */
+  /**
+   * Returns the conversation's ID, its match and its members. Throws unless the sender is one of them. It makes no
+   * serial read, so a stranger cannot delay the match.
+   */
   async #readConversation({ matchId, userId }: SentMessage, deadline: Deadline) {
     const { queues, localMatches, runtime } = this.#deps
     const sender = { kind: 'player', userId } as const
@@ -127,7 +130,8 @@ export class Chat {
     const id = conversationId(match)
     const ended = id === matchId ? undefined : await localMatches.readProbableRow(id, deadline)
     const members = conversationMembers(ended ? [match, ended] : [match], runtime.wallNowMs())
-    if (members.some((member) => member.userId === userId)) return { match, members }
+    if (members.some((member) => member.userId === userId))
+      return { matchId: id, match: ended ?? match, members }
 
     checkNotLeft(match, sender)
     throw new MatchRejectedError('match_ended', 'The match has ended, and its chat has closed.')

@@ -101,6 +101,16 @@ describe('a conversation', () => {
     expect(await recipients('ann')).toEqual(['ann', 'bob'])
   })
 
+  it('[CHAT-3271] excludes a removed player who sends through a server that does not follow the match', async () => {
+    const { lobby, main, context } = createCluster({ hasChat: true })
+    const { matchId, remove } = await lobby('ann', 'bob')
+    const send = () => main.appDeps.chat.send({ matchId, userId: 'bob', text: 'hello' }, context())
+    await send()
+
+    await remove('ann', 'bob')
+    await expect(send()).rejects.toMatchObject({ code: 'forbidden' })
+  })
+
   it.each([
     ['a queue', {}],
     ['another lobby', { lobby: 'new' }],
@@ -137,23 +147,25 @@ describe("a rematch's lobby", () => {
   })
 
   it('[CHAT-3272] has its own conversation once it has started', async () => {
-    const { match, acceptRematch, recipients, advance } = await finishMatch(THREE)
+    const { match, acceptRematch, recipients, advance } = await finishMatch([...THREE, 'di'])
     const rematch = await acceptRematch('ann')
     await acceptRematch('bob')
+    await acceptRematch('di')
+    await rematch.leave('di')
     await advance(15_000)
     await rematch.start('ann')
     await advance(0)
 
     expect(await recipients('ann', rematch.matchId)).toEqual(['ann', 'bob'])
-    expect(await recipients('cy', match.matchId)).toEqual(['cy'])
+    expect(await recipients('cy', match.matchId)).toEqual(['cy', 'di'])
   })
 })
 
-describe('the cost of chat', () => {
+describe('a message', () => {
   it.each([
     ['shared state', {}],
     ['rules', { rules: directRules(secretRules) }],
-  ])('[CHAT-3273] is no call to the store in a lobby, or in a match with %s', async (_name, queue) => {
+  ])('[CHAT-3273] makes no call to the store in a lobby, or in a match with %s', async (_name, queue) => {
     const { match, faults, send, recipients } = await openLobby(undefined, queue)
     const expectNoCalls = async () => {
       const spies = [jest.spyOn(faults.store, 'read'), jest.spyOn(faults.store, 'compareAndSet')]
@@ -168,7 +180,7 @@ describe('the cost of chat', () => {
     await expectNoCalls()
   })
 
-  it('[CHAT-3273] is one local read for a stranger at a server that does not follow the match', async () => {
+  it('[CHAT-3273] from a stranger makes one local read at a server that does not follow the match', async () => {
     const { lobby, main, faults, context } = createCluster({ hasChat: true })
     const { matchId } = await lobby('ann', 'bob')
     const read = jest.spyOn(faults.store, 'read')
@@ -178,7 +190,7 @@ describe('the cost of chat', () => {
     expect(read.mock.calls.map(([, , level]) => level)).toEqual(['local'])
   })
 
-  it('[CHAT-3274] is bounded by the recipients of 100 guests in one lobby, whichever servers they use', async () => {
+  it('[CHAT-3274] counts once for each of 100 guests in a lobby, whichever servers they use', async () => {
     const guestIds = Array.from({ length: 99 }, (_, index) => `guest-${index}`)
     const { match, main, regional, send, received, advance } = await openLobby(['ann', ...guestIds])
     const flood = (server: typeof main) =>
@@ -196,7 +208,7 @@ describe('the cost of chat', () => {
     expect(received('guest-0')).toHaveLength(30)
   })
 
-  it('[CHAT-3275] is nothing for an overloaded server that receives it', async () => {
+  it('[CHAT-3275] is dropped by an overloaded server that receives it', async () => {
     const { faults, recipients, errors } = await openLobby()
     faults.admitWhenIdle = () => Promise.reject(new Error('shed'))
     expect(await recipients('ann')).toEqual(['ann'])

@@ -2,6 +2,7 @@ import { describe, expect, it, jest } from '@jest/globals'
 import { LimitError } from '#src/backend/admission/admission.ts'
 import { type BeforeChat, guardChat } from '#src/backend/hooks.ts'
 import { MAX_UNCONFIRMED_CHAT_BYTES, SLOW_CLIENT_TIMEOUT_MS } from '#src/backend/live/feed.ts'
+import { silentLogger } from '#src/base/logger-port.ts'
 import { bearer } from '#support/backend/api-fixture.ts'
 import { Client } from '#support/backend/feeds-fixture.ts'
 import {
@@ -185,6 +186,20 @@ describe('chat and play', () => {
     expect(texts(bob)).toHaveLength(40)
   })
 
+  it('[CHAT-3279] a pong makes room only for the chat that preceded its ping', async () => {
+    const { send, path, bob, texts } = await startMatch()
+    const flood = async () => {
+      for (let sent = 0; sent < 20; sent++)
+        await send(OPERATOR, `POST ${path}/chat`, { text: '😀'.repeat(500), user_id: 'alice' }).expect(204)
+      return texts(bob).length
+    }
+
+    bob.respondsToPings = false
+    expect(await flood()).toBe(14)
+    bob.listener?.pong()
+    expect(await flood()).toBe(2)
+  })
+
   it('[CHAT-3279] chat does not join the backlog of a slow socket', async () => {
     const { chat, bob, texts, advance } = await startMatch()
     bob.unsentBytes = Infinity
@@ -197,6 +212,8 @@ describe('chat and play', () => {
 })
 
 describe('beforeChat', () => {
+  const banned = Object.assign(new Error('You are banned.'), { status: 403, expose: true })
+
   it("[CHAT-3280] gets each member's message, and can keep or replace its text", async () => {
     const beforeChat = jest.fn<BeforeChat>(({ text }) => (text === 'darn' ? '****' : undefined))
     const { send, chat, path, texts, bob } = await startMatch({ beforeChat })
@@ -218,7 +235,38 @@ describe('beforeChat', () => {
     ])
   })
 
-  const banned = Object.assign(new Error('You are banned.'), { status: 403, expose: true })
+  it("[CHAT-3280] sees a lobby as such, and a rematch's lobby as its ended match", async () => {
+    const beforeChat = jest.fn<BeforeChat>()
+    const { send, path } = await startMatch({ beforeChat })
+    const endedId = path.split('/').at(-1)
+    await send(OPERATOR, `POST ${path}/end`, {}).expect(200)
+    async function chatIn(userId: string, ticket: object): Promise<string> {
+      const { match } = (await send(OPERATOR, `PUT /game/players/${userId}/ticket`, ticket).expect(201)).body
+      await send(OPERATOR, `POST /game/matches/${match.match_id}/chat`, {
+        text: 'hi',
+        user_id: userId,
+      }).expect(204)
+      return match.match_id
+    }
+
+    await chatIn('alice', { rematch_of: endedId })
+    const lobbyId = await chatIn('bob', { queue: 'duel', lobby: 'new' })
+    expect(beforeChat.mock.calls.flat()).toMatchObject([
+      { matchId: endedId, status: 'ended' },
+      { matchId: lobbyId, status: 'lobby' },
+    ])
+  })
+
+  it("[CHAT-3280] rejects messages before they count toward the match's limit", async () => {
+    const beforeChat: BeforeChat = ({ userId }) => (userId === 'bob' ? Promise.reject(banned) : undefined)
+    const { appDeps, path, chat, runtime } = await startMatch({ beforeChat })
+    const message = { matchId: path.split('/').at(-1) ?? '', userId: 'bob', text: 'spam' }
+    const context = { requestId: 'test', deadline: runtime.deadline(5_000), log: silentLogger }
+
+    await Promise.allSettled(Array.from({ length: 1_000 }, () => appDeps.chat.send(message, context)))
+    await chat('hi').expect(204)
+  })
+
   it.each<[string, () => unknown, string]>([
     ['rejects the message', () => Promise.reject(banned), 'rejected'],
     ['throws', () => Promise.reject(new Error('a bug')), 'hook_failed'],
