@@ -37,9 +37,9 @@ const MAX_CHAT_BYTES = 256 * 1_024
 /** Covers what the log adds to each message. */
 const CHAT_OVERHEAD_BYTES = 100
 /**
- * Suppose that a list could allow `endStage`. Bob could then leave a stage without making its move. The turn would never
- * end, and Ann would have nothing to play until her time ran out. With `endPhase`, he could end the game's last phase,
- * after which nobody has a move. The events below only lead to the next turn.
+ * Suppose that a list could allow `endStage`. Bob could then leave a stage without making its move. The turn would
+ * never end, and Ann would have nothing to play until her time ran out. With `endPhase`, he could end the game's last
+ * phase, after which nobody has a move. The events below only lead to the next turn.
  */
 const LISTABLE_EVENTS = ['endTurn', 'pass']
 

@@ -113,7 +113,7 @@ describe('chat and play', () => {
     const { chat, advance } = await startMatch()
     for (const allowed of [10, 2, 2]) {
       for (let count = 0; count < allowed; count++) await chat('hi').expect(204)
-      expect((await chat('hi').expect(429)).body.limit).toBe('player_chat')
+      expect((await chat('hi').expect(429)).body).toMatchObject({ limit: 'player_chat' })
       await advance(1_000)
     }
   })
