@@ -10,6 +10,7 @@ const MAX_METADATA_LENGTH = 4096
 const MAX_METADATA_DEPTH = 8
 
 const USER_ID = /^[^\p{Cc}\p{Cs}]{1,128}$/u
+const CHAT_TEXT = /^\P{Cs}{1,500}$/u
 const MATCH_ID = /^[\da-f-]{36}$/i
 const REGION = /^[a-z0-9-]{1,32}$/
 /** Matches a bearer token (RFC 6750). The allowed characters need no escaping in a header or in JSON. */
@@ -46,6 +47,10 @@ export function isUrl(url: unknown): url is string {
 
 export function isRegion(name: unknown): name is string {
   return matches(name, REGION)
+}
+
+export function checkChatText(text: unknown): void {
+  check(matches(text, CHAT_TEXT), 'text', 'be a string of 1 to 500 characters, without lone surrogates')
 }
 
 export function checkOptions(options: { readonly signal?: unknown }): void {

@@ -10,6 +10,7 @@ import { loadItem, saveItem } from './storage.ts'
 import type { Ticket } from './ticket-request.ts'
 import { rememberedTicket, ticketPath } from './tickets.ts'
 
+export type { ChatMessage } from './chat.ts'
 export { GamemeshError } from './errors.ts'
 export type {
   GameTypes,

@@ -76,6 +76,7 @@ export function createSeat<Game extends GameTypes>(
     },
     // A seat has no socket, ticket or list of matches.
     sendMove: () => undefined,
+    sendChat: async () => {},
     onRecovery: () => () => {},
     ticketVersion: () => undefined,
     updated: () => {},
