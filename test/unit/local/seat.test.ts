@@ -35,6 +35,13 @@ it('[LOCAL-1880] rejects a move of more than 2 KiB', async () => {
   expect(ann.state?.events).toEqual([])
 })
 
+it('[LOCAL-3305] accepts a valid chat message, which changes nothing', async () => {
+  const { ann } = open()
+  await ann.chat('Hi')
+  expect(ann.state?.events).toEqual([])
+  await expect(ann.chat('')).rejects.toEqual(withCode('invalid_argument'))
+})
+
 it('[LOCAL-1880] rejects the calls that a match with rules does not allow', async () => {
   const { ann } = open()
   await expect(ann.end()).rejects.toEqual(withCode('forbidden'))
