@@ -350,6 +350,26 @@ namespace Gamemesh
                 cancellationToken);
         }
 
+        /// <summary>
+        /// Sends 1 to 500 characters to the connected members, including this player, who receive
+        /// them in <see cref="GameSession.ChatReceived"/>. It works in the lobby, during the match,
+        /// and for five minutes after the end. Messages are sent in call order, and are never
+        /// retried.
+        /// </summary>
+        /// <exception cref="GamemeshException">
+        /// The code is <c>forbidden</c> if the queue lacks the <c>chat</c> setting, <c>rejected</c>
+        /// if the <c>beforeChat</c> hook rejects the message, and <c>outcome_unknown</c> if the
+        /// message may have been delivered.
+        /// </exception>
+        public Task ChatAsync(string text, CancellationToken cancellationToken = default)
+        {
+            Check.ChatText(text, nameof(text));
+            var call = CallTo("POST", "chat", new ChatRequest(_userId, text));
+            return _api.ChatQueue.RunAsync(
+                () => _api.SendOnceAsync(call, cancellationToken),
+                cancellationToken);
+        }
+
         /// <summary>Starts a lobby's match. Only the host can call this method.</summary>
         public Task StartAsync(CancellationToken cancellationToken = default) =>
             WriteAsync("POST", "start", new StartMatchRequest(_userId), cancellationToken);

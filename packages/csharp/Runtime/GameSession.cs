@@ -39,6 +39,7 @@ namespace Gamemesh
         private readonly Event<ConnectionStatus> _connectionChanged;
         private readonly Event<SessionRelocation> _moved;
         private readonly Event<GamemeshException> _messageRejected;
+        private readonly Event<ChatMessage> _chatReceived;
         private readonly Event<SessionEndReason> _ended;
         private long? _generation;
         private long _version;
@@ -57,6 +58,7 @@ namespace Gamemesh
             _connectionChanged = new Event<ConnectionStatus>(_events);
             _moved = new Event<SessionRelocation>(_events);
             _messageRejected = new Event<GamemeshException>(_events);
+            _chatReceived = new Event<ChatMessage>(_events);
             _ended = new Event<SessionEndReason>(_events);
 
             _context = servers.Platform.ClientContext;
@@ -127,6 +129,17 @@ namespace Gamemesh
         {
             add => _tickets.Joined.Add(value);
             remove => _tickets.Joined.Remove(value);
+        }
+
+        /// <summary>
+        /// A member of the player's lobby or match, or this player, has called
+        /// <see cref="GameMatch.ChatAsync"/>. One handler covers every lobby, match and rematch.
+        /// Messages are not stored, so a player who is disconnected misses them.
+        /// </summary>
+        public event Action<ChatMessage> ChatReceived
+        {
+            add => _chatReceived.Add(value);
+            remove => _chatReceived.Remove(value);
         }
 
         /// <summary>
@@ -418,6 +431,9 @@ namespace Gamemesh
                     break;
                 case ClockMessage clock:
                     HandleClock(clock);
+                    break;
+                case ChatDelivery chat:
+                    _chatReceived.Raise(chat.Message);
                     break;
                 case PlayersMessage players:
                     _watchlist.ApplyPlayers(players);

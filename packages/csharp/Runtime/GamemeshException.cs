@@ -82,6 +82,9 @@ namespace Gamemesh
             _ => false,
         };
 
+        /// <summary>True if the failed attempt may still have changed something.</summary>
+        internal bool MayHaveTakenEffect => IsTemporary && !ReportsNoChange;
+
         /// <summary>
         /// Returns an <c>outcome_unknown</c> error. It omits this error's message, which can say
         /// that nothing was changed.

@@ -14,6 +14,12 @@ namespace Gamemesh
     public sealed record PlayerScore(string UserId, long Score, string? MetadataJson);
 
     /// <summary>
+    /// A chat message. In a rematch's lobby, <c>MatchId</c> is still the ID of the match that has
+    /// ended. Strangers can write anything, so never render <c>Text</c> as rich text.
+    /// </summary>
+    public sealed record ChatMessage(string MatchId, string UserId, string Text);
+
+    /// <summary>
     /// A session's relocation. <c>Pause</c> is how long this client was disconnected
     /// during it.
     /// </summary>

@@ -43,6 +43,7 @@ internal sealed class Command
     public string[] Players => _json["players"].Deserialize<string[]>()!;
     public string Queue => (string)_json["queue"]!;
     public string Code => (string)_json["code"]!;
+    public string Text => (string)_json["text"]!;
     public string? Cursor => (string?)_json["cursor"];
     public string MatchId => (string)_json["match_id"]!;
     public long Target => (long)_json["target"]!;
@@ -232,6 +233,9 @@ internal sealed class Driver
             case "append":
                 await _match.UpdateAsync(state => Append(state, command.ItemJson), canceled);
                 break;
+            case "chat":
+                await _match.ChatAsync(command.Text, canceled);
+                break;
             case "start_match":
                 await _match.StartAsync(canceled);
                 break;
@@ -288,6 +292,13 @@ internal sealed class Driver
         {
             @event = "message_rejected",
             code = error.Code,
+        });
+        session.ChatReceived += message => Print(new
+        {
+            @event = "chat",
+            match_id = message.MatchId,
+            user_id = message.UserId,
+            text = message.Text,
         });
         session.Ended += reason => Print(new { @event = "ended", reason = Name(reason) });
         session.MatchJoined += match =>

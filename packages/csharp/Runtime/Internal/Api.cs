@@ -7,7 +7,8 @@ using System.Threading.Tasks;
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// One call of the HTTP API. Every call is idempotent, so it can be sent to several servers.
+    /// One call of the HTTP API. Every call except a chat message is idempotent, so it can be sent
+    /// to several servers.
     /// </summary>
     internal sealed class Call
     {
@@ -61,6 +62,11 @@ namespace Gamemesh.Internal
         /// <summary>The session's socket. Null before a session has started.</summary>
         public Connection? Connection { get; set; }
 
+        /// <summary>
+        /// It belongs to the session, because a conversation continues from a match to its rematch.
+        /// </summary>
+        public WriteQueue ChatQueue { get; } = new(Servers.Platform.ClientContext);
+
         public bool DelaysRequests => Connection?.DelaysRequests == true;
 
         public void ReportRecovery(Server server, int jitterMs)
@@ -86,8 +92,7 @@ namespace Gamemesh.Internal
             var mayHaveTakenEffect = false;
             if (call.Method != "GET")
             {
-                call.OnFailure += error =>
-                    mayHaveTakenEffect |= error.IsTemporary && !error.ReportsNoChange;
+                call.OnFailure += error => mayHaveTakenEffect |= error.MayHaveTakenEffect;
             }
 
             try
@@ -137,20 +142,34 @@ namespace Gamemesh.Internal
         /// of lobbies, Ann's request for it can take seconds or fail, although her server works.
         /// <see cref="SendAsync"/> would mark that server as failed, repeat the request at other
         /// servers, and spend the retry budget that her moves and reconnects need.
+        /// <para>
+        /// A POST is a chat message, which a retry could deliver twice. Its response has no body.
+        /// </para>
         /// </summary>
-        public async Task<Json> GetOnceAsync(string path, CancellationToken cancellation)
+        public async Task<Json> SendOnceAsync(Call call, CancellationToken cancellation)
         {
-            var headers = await GetHeadersAsync(new Call("GET", path)).OrCanceled(cancellation);
+            var headers = await GetHeadersAsync(call).OrCanceled(cancellation);
             cancellation.ThrowIfCancellationRequested();
 
-            var request = new TransportRequest("GET", Order()[0].Url + path, headers, null);
+            var isWrite = call.Method == "POST";
+            var url = Order()[0].Url + call.Path;
+            var request = new TransportRequest(call.Method, url, headers, call.Body);
             try
             {
-                return await Servers.Platform.FetchAsync(request, cancellation);
+                return await Servers.Platform.FetchAsync(
+                    request,
+                    cancellation,
+                    expectsNoContent: isWrite);
             }
             catch (GamemeshException) when (cancellation.IsCancellationRequested)
             {
                 throw new OperationCanceledException(cancellation);
+            }
+            // The hook runs before the delivery, and no earlier attempt exists.
+            catch (GamemeshException error)
+                when (isWrite && error.MayHaveTakenEffect && error.Code != "hook_failed")
+            {
+                throw error.ToOutcomeUnknown();
             }
         }
 

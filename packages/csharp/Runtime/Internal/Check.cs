@@ -14,6 +14,7 @@ namespace Gamemesh.Internal
     {
         private const int MaxUrls = 32;
         private const int MaxUserIdLength = 128;
+        private const int MaxChatLength = 500;
         private const int MaxJsonDepth = 31;
         private const int MaxMetadataLength = 4096;
         private const int MaxMetadataDepth = 8;
@@ -80,6 +81,16 @@ namespace Gamemesh.Internal
                     + "and have no control characters or lone surrogates");
         }
 
+        public static void ChatText(string? text, string name)
+        {
+            That(
+                text != null
+                    && CountCodePoints(text) is > 0 and <= MaxChatLength
+                    && !LoneSurrogate.IsMatch(text),
+                name,
+                $"have 1 to {MaxChatLength} characters and no lone surrogates");
+        }
+
         public static Json Json(string? text, string name, int maxLength)
         {
             var scalars = new List<Json>();
@@ -123,12 +134,14 @@ namespace Gamemesh.Internal
         private static bool IsUserId(string id)
         {
             var isBlank = id.All(c => char.IsWhiteSpace(c) || c == '\uFEFF');
-            var codePoints = id.Count(c => !char.IsLowSurrogate(c));
             return !isBlank
-                && codePoints <= MaxUserIdLength
+                && CountCodePoints(id) <= MaxUserIdLength
                 && !id.Any(char.IsControl)
                 && !LoneSurrogate.IsMatch(id);
         }
+
+        private static int CountCodePoints(string text) =>
+            text.Count(c => !char.IsLowSurrogate(c));
 
         private static bool IsStorable(Json value) => value.Kind switch
         {

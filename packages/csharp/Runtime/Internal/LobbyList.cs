@@ -19,7 +19,7 @@ namespace Gamemesh.Internal
             var path = $"/game/lobbies?queue={Uri.EscapeDataString(queue)}"
                 + Parameter("pool", pool)
                 + Parameter("cursor", cursor);
-            var json = await api.GetOnceAsync(path, cancellation);
+            var json = await api.SendOnceAsync(new Call("GET", path), cancellation);
 
             var lobbies = json["lobbies"].Items.Select(ReadLobby).ToList().AsReadOnly();
             return new LobbyPage(lobbies, json["next_cursor"].AsString());

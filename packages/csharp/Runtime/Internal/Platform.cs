@@ -57,7 +57,8 @@ namespace Gamemesh.Internal
         public async Task<Json> FetchAsync(
             TransportRequest request,
             CancellationToken cancellation,
-            int timeoutMs = AttemptTimeoutMs)
+            int timeoutMs = AttemptTimeoutMs,
+            bool expectsNoContent = false)
         {
             // Callers count the requests in flight, so even a failure must be asynchronous.
             await Task.Yield();
@@ -80,7 +81,11 @@ namespace Gamemesh.Internal
                     error);
             }
 
-            if (response.Status is >= 200 and < 300 && body.IsObject)
+            // On a route that has a body, an empty response can only come from a proxy.
+            var isSuccess = expectsNoContent
+                ? response.Status == 204
+                : response.Status is >= 200 and < 300 && body.IsObject;
+            if (isSuccess)
             {
                 return body;
             }

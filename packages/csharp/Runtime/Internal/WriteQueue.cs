@@ -6,7 +6,7 @@ using System.Threading.Tasks;
 namespace Gamemesh.Internal
 {
     /// <summary>
-    /// Runs this client's writes to a match one at a time, so that they do not conflict with each
+    /// Runs writes one at a time in call order, so that they cannot overtake or conflict with each
     /// other.
     /// </summary>
     internal sealed class WriteQueue

@@ -114,6 +114,15 @@ namespace Gamemesh.Internal
         }
     }
 
+    internal sealed record ChatRequest(string UserId, string Text) : IJsonWritable
+    {
+        public void WriteTo(JsonWriter writer)
+        {
+            writer.Write("user_id", UserId);
+            writer.Write("text", Text);
+        }
+    }
+
     internal sealed record RemoveRequest(string UserId, string RemovedBy) : IJsonWritable
     {
         public void WriteTo(JsonWriter writer)

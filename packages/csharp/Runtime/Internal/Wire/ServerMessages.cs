@@ -39,6 +39,7 @@ namespace Gamemesh.Internal
                     json["match_id"].AsString() ?? "",
                     ClockReading.Read(json),
                     json["outage"].IsTrue),
+                "chat" => new ChatDelivery(ReadChat(json)),
                 "players" => new PlayersMessage(
                     json["players"].Items.Select(ReadPlayer).ToArray(),
                     json["removed"].AsStrings()),
@@ -66,6 +67,11 @@ namespace Gamemesh.Internal
             var retryAfter = TimeSpan.FromSeconds((int)json["retry_after"].AsLong());
             return new GamemeshException(problem.Detail ?? "", problem, status, retryAfter);
         }
+
+        private static ChatMessage ReadChat(Json json) => new(
+            json["match_id"].AsString() ?? "",
+            json["user_id"].AsString() ?? "",
+            json["text"].AsString() ?? "");
 
         private static PlayerScore ReadPlayer(Json json)
         {
@@ -100,6 +106,8 @@ namespace Gamemesh.Internal
 
     internal sealed record ClockMessage(string MatchId, ClockReading? Reading, bool IsOutage)
         : ServerMessage;
+
+    internal sealed record ChatDelivery(ChatMessage Message) : ServerMessage;
 
     internal sealed record PlayersMessage(
         IReadOnlyList<PlayerScore> Players,
