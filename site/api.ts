@@ -56,7 +56,7 @@ const PAGES: readonly Page[] = [
     intro:
       'Everything that `@gamemesh/client/react` exports. For an introduction, see [React](../clients/react.md).',
     modules: ['client/react'],
-    main: ['useGuest', 'useSession', 'useMatch', 'useLobbies', 'useLog', 'useMatchTime'],
+    main: ['useGuest', 'useSession', 'useMatch', 'useLobbies', 'useChat', 'useLog', 'useMatchTime'],
   },
   {
     file: 'local-api.md',

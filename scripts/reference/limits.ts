@@ -400,6 +400,7 @@ const SUBJECTS: readonly Subject[] = [
     rows: [
       ['URLs of servers', count(MAX_URLS), problem('invalid_argument')],
       ['Pending updates and moves of one match', count(MAX_QUEUED_WRITES), 'The call throws `rate_limited`.'],
+      ['Pending chat messages of one session', count(MAX_QUEUED_WRITES), 'The call throws `rate_limited`.'],
     ],
   },
   {
