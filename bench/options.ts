@@ -45,6 +45,7 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
   ['async', './async/main.ts'],
   ['tasks', './tasks.ts'],
   ['lobbies', './lobbies/main.ts'],
+  ['chat', './chat/main.ts'],
   ['contention', './contention/main.ts'],
   ['input', './input/main.ts'],
   ['saturation', './saturation/main.ts'],

@@ -10,6 +10,8 @@ import { startStudioServer, WEBHOOK_ENV } from '../../../test/support/studio-ser
 import { type Cluster, inParallel } from '../../../test/support/load/server-cluster.ts'
 import { QUEUES, startProxiedCluster } from '../../../test/support/load/deployment.ts'
 import { startSession } from '../../../test/support/load/population.ts'
+import { cpuMicros } from '../../../test/support/load/server-usage.ts'
+import { sum } from '../../statistics.ts'
 import { Duel } from './duel.ts'
 import type { State } from '../../../test/support/load/timed-rules.ts'
 
@@ -18,6 +20,7 @@ export const QUEUE = {
   ...QUEUES.duel,
   rules: join(import.meta.dirname, '../../../test/support/load/timed-rules.ts'),
 }
+const PARTY_QUEUE = { ...QUEUES.duel, team_size: 50, chat: true }
 const REGIONS: readonly string[] = ['eu', 'us']
 const CONCURRENCY = 16
 /** Covers a whole turn and the time that players get to reconnect, or the first retry of a webhook. */
@@ -41,8 +44,9 @@ export function playerToken(userId: string): string {
 /**
  * Starts a protected cluster for timed matches on Cassandra.
  * By default, a duel's first player is in the first region and the second player is in the second region.
+ * `hasChat` turns on chat, and lets guests fill a lobby of 100 in the queue `party`.
  */
-export async function startArena(directory: string) {
+export async function startArena(directory: string, { hasChat = false } = {}) {
   await using stack = new AsyncDisposableStack()
   const deliveredMatchIds = new Set<string>()
   const receiver = stack.use(
@@ -51,12 +55,16 @@ export async function startArena(directory: string) {
       response.end()
     }),
   )
-  const { proxy, cluster } = stack.use(await startProxiedCluster(directory, { PLAYER_KEY, ...WEBHOOK_ENV }))
+  const env = { PLAYER_KEY, ...WEBHOOK_ENV, ...(hasChat && { GUESTS: 'true' }) }
+  const { proxy, cluster } = stack.use(await startProxiedCluster(directory, env))
   const euStoreLink = stack.adopt(new BlackholeProxy(), (link) => link.close())
   const linkPort = await freePorts(1)
   await euStoreLink.forward(Number(proxy.address.split(':')[1]), linkPort, '127.0.0.1')
 
-  const queues = { timed: { ...QUEUE, webhook: receiver.url } }
+  const queues = {
+    timed: { ...QUEUE, webhook: receiver.url, chat: hasChat },
+    ...(hasChat && { party: PARTY_QUEUE }),
+  }
   const servers = await startServers(cluster, queues, { CASSANDRA_HOSTS: `127.0.0.1:${linkPort}` })
   const urls = servers.map(({ url }) => url)
   const duels: Duel[] = []
@@ -121,6 +129,7 @@ export async function startArena(directory: string) {
     proxy,
     euStoreLink,
     addDuels,
+    readCpuMicros: async () => sum(await Promise.all(servers.map(cpuMicros))),
     stallStore,
     failFirstRegion,
     finish,

@@ -66,11 +66,11 @@ function overchargesMs({ duel, state }: PlayedDuel): number[] {
   return overcharges.slice(1)
 }
 
-/** Returns the time from each move until a player saw a later turn. */
-export function waitsMs(duel: Duel): number[] {
+/** Returns the time from each move in the interval until a player saw a later turn. */
+export function waitsMs(duel: Duel, fromMs = 0, toMs = Infinity): number[] {
   return [...duel.turns.values()].flatMap(({ movedAtMs }) => {
     const next = duel.firstTurnAfter(movedAtMs)
-    return next ? next.seenAtMs - movedAtMs : []
+    return next && movedAtMs >= fromMs && movedAtMs < toMs ? next.seenAtMs - movedAtMs : []
   })
 }
 
