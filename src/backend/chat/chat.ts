@@ -4,8 +4,8 @@
 // 2. It sends the message to Ann's sockets, and to the servers that the row names for the others (`chat-outbox.ts`).
 // 3. `us` checks that Bob's ticket still leads to this conversation, and sends the message to his sockets.
 //
-// No step is retried, so a message arrives at most once. Decision 33 explains the limits that keep chat from delaying
-// moves.
+// No step is retried, so a request reaches each socket at most once. Decision 33 explains the limits that keep chat
+// from delaying moves.
 import { z } from 'zod'
 import type { ReportDiscard } from '../../base/discards.ts'
 import { tryParseJson } from '../../base/exact-json.ts'
