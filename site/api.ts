@@ -103,6 +103,7 @@ const PAGES: readonly Page[] = [
       'ServeOptions',
       'BeforeStart',
       'BeforeTicket',
+      'BeforeChat',
       'OnSessionEvent',
       'OnMatchEvent',
       'OnTask',

@@ -26,9 +26,10 @@ const server = await createServer(loadConfig(process.env), {
     })
   },
 
-  // A ticket does not need a session, so a ban must use both hooks.
+  // Tickets and chat do not need a session, so a ban must use each of these hooks.
   beforeStart: rejectIfBanned,
   beforeTicket: rejectIfBanned,
+  beforeChat: rejectIfBanned,
 
   onSessionEvent({ type, session }) {
     server.log.info(`session ${type}`, { user_id: session.userId })

@@ -51,6 +51,7 @@ export function followLobbiesGuide(): ReturnType<typeof followGuide> {
   const project = followGuide('docs/clients/react.md', '# React')
   applyGuide(project.folder, 'docs/clients/react.md', 'Add React to a project')
   applyGuide(project.folder, 'docs/build/lobbies.md', 'List open lobbies')
+  applyGuide(project.folder, 'docs/build/lobbies.md', 'Show names, chat and a rematch')
   return project
 }
 

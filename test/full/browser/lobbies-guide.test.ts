@@ -16,8 +16,9 @@ import {
 } from '#support/browser/listed-lobbies.ts'
 import { takeScreenshots } from '#support/browser/screenshots.ts'
 import { InProcessCluster, type InProcessServer } from '#support/cluster.ts'
+import { eventually } from '#support/eventually.ts'
 import { followLobbiesGuide } from '#support/guide-project.ts'
-import { readProjectFile } from '#support/project-files.ts'
+import { readProjectFile, ROOT } from '#support/project-files.ts'
 
 const GUIDE = 'docs/build/lobbies.md'
 
@@ -58,6 +59,10 @@ afterAll(() => cleanup.disposeAsync())
 
 const sees = (page: Page, text: string) => page.getByText(text).waitFor()
 const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click()
+const players = (page: Page) => page.getByRole('list', { name: 'Players' }).getByRole('listitem')
+const input = (page: Page) => page.getByLabel('Message')
+/** Returns each message's sender and text, in turn. */
+const readChat = (page: Page) => page.getByRole('log').locator('bdi').allTextContents()
 
 /** Both regions are equally near, so the page is kept from reaching the other one. */
 async function openMenu(region: 'eu' | 'us', name = 'Eve'): Promise<Page> {
@@ -80,8 +85,44 @@ async function openEmptyList(name: string): Promise<Page> {
 async function host(name: string): Promise<Page> {
   const page = await openMenu('eu', name)
   await click(page, 'Host an open game')
-  await sees(page, 'Players: 1')
+  await waitForPlayers(page, 1)
   return page
+}
+
+async function waitForPlayers(page: Page, count: number): Promise<void> {
+  await eventually(`the page lists ${count} players`, async () => (await players(page).count()) === count)
+}
+
+/** Returns a host in eu and Bob in us, who are in one lobby. */
+async function meet(hostName = 'Ann'): Promise<[Page, Page]> {
+  const bob = await openEmptyList('Bob')
+  const ann = await host(hostName)
+  await click(bob, 'Join')
+  for (const page of [ann, bob]) await waitForPlayers(page, 2)
+  return [ann, bob]
+}
+
+async function play(ann: Page, bob: Page): Promise<void> {
+  await Promise.all([sees(ann, 'turn'), sees(bob, 'turn')])
+  const [winner, loser] = (await ann.getByText('Your turn').isVisible()) ? [ann, bob] : [bob, ann]
+  for (let round = 0; round < 3; round++) {
+    await click(winner, 'Column 1')
+    await click(loser, 'Column 2')
+  }
+  await click(winner, 'Column 1')
+  await sees(winner, 'You win!')
+  await sees(loser, 'You lose.')
+}
+
+async function say(page: Page, text: string): Promise<void> {
+  await input(page).fill(text)
+  await input(page).press('Enter')
+}
+
+/** Sends a message, and waits until every page shows it. */
+async function tell(sender: Page, text: string, ...others: Page[]): Promise<void> {
+  await say(sender, text)
+  for (const page of [sender, ...others]) await page.getByRole('log').getByText(text).waitFor()
 }
 
 it('[DOC-3120] a visitor in us plays a host in eu, and the lobby of a closed tab disappears', async () => {
@@ -95,17 +136,10 @@ it('[DOC-3120] a visitor in us plays a host in eu, and the lobby of a closed tab
   expect(await bob.locator('bdi').innerText()).toBe('Ann')
 
   await click(bob, 'Join')
-  await sees(ann, 'Players: 2')
+  await waitForPlayers(ann, 2)
   await click(ann, 'Start')
-  await Promise.all([sees(ann, 'turn'), sees(bob, 'turn')])
-  const [winner, loser] = (await ann.getByText('Your turn').isVisible()) ? [ann, bob] : [bob, ann]
-  for (let round = 0; round < 3; round++) {
-    await click(winner, 'Column 1')
-    await click(loser, 'Column 2')
-  }
-  await click(winner, 'Column 1')
-  await sees(winner, 'You win!')
-  for (const text of ['You lose.', 'There are no open games.']) await sees(loser, text)
+  await play(ann, bob)
+  await sees(bob, 'There are no open games.')
 })
 
 it('[DOC-3121] a player reads why a lobby that has just filled or closed rejects them, and joins another', async () => {
@@ -116,7 +150,7 @@ it('[DOC-3121] a player reads why a lobby that has just filled or closed rejects
   await joinTooLate(bob, async () => {
     expect(await joinButtons(bob).last().isDisabled()).toBe(true)
     await joinButtons(cy).first().click()
-    await sees(ann, 'Players: 2')
+    await waitForPlayers(ann, 2)
   })
   await sees(bob, 'The lobby is full.')
   await waitForLobbies(bob, 2)
@@ -130,7 +164,7 @@ it('[DOC-3121] a player reads why a lobby that has just filled or closed rejects
   await waitForLobbies(bob, 1)
 
   await click(bob, 'Join')
-  await sees(bob, 'Players: 2')
+  await waitForPlayers(bob, 2)
 })
 
 it('[DOC-3122] hostile profiles and settings do not break the list', async () => {
@@ -151,4 +185,113 @@ it("[DOC-3123] the guide's hook keeps a guest from listing a lobby", async () =>
   await click(page, 'Host an open game')
   await sees(page, 'Sign in to host an open game.')
   await page.close()
+})
+
+it('[DOC-3330] a host in eu and a visitor in us chat in the lobby, play, and agree on a rematch by chat', async () => {
+  const html = '<img src=x onerror="throw Error(1)"><b>Hi</b>'
+  const [ann, bob] = await meet()
+  await tell(bob, html, ann)
+  await tell(ann, 'Ready?', bob)
+  expect(await ann.locator('img').count()).toBe(0)
+  expect(await players(bob).allInnerTexts()).toEqual(['Ann', 'Bob'])
+  await takeScreenshots([ann, bob], 'room-lobby')
+
+  await click(ann, 'Start')
+  await sees(bob, 'turn')
+  await tell(bob, 'Good luck', ann)
+  await takeScreenshots([ann, bob], 'room-match')
+  await play(ann, bob)
+
+  await tell(ann, 'One more?', bob)
+  await click(ann, 'Rematch')
+  await sees(ann, 'Waiting for a rematch')
+  await sees(bob, 'Ann wants a rematch.')
+  await tell(bob, 'Sure', ann)
+  await tell(ann, 'Click it', bob)
+  expect((await readChat(ann)).slice(-4)).toEqual(['Bob', 'Sure', 'Ann', 'Click it'])
+  await takeScreenshots([ann, bob], 'room-offer')
+
+  await click(bob, 'Rematch')
+  await Promise.all([sees(ann, 'turn'), sees(bob, 'turn')])
+  await tell(bob, 'Here we go', ann)
+  const conversation = [
+    ['Bob', html],
+    ['Ann', 'Ready?'],
+    ['Bob', 'Good luck'],
+    ['Ann', 'One more?'],
+    ['Bob', 'Sure'],
+    ['Ann', 'Click it'],
+    ['Bob', 'Here we go'],
+  ]
+  for (const page of [ann, bob]) expect(await readChat(page)).toEqual(conversation.flat())
+})
+
+it.each(['stays on the page', 'reloads'])(
+  '[DOC-3331] a player who withdraws from a rematch and %s sees the next offer, and accepts it',
+  async (action) => {
+    const [ann, bob] = await meet()
+    await click(ann, 'Start')
+    await play(ann, bob)
+    await click(ann, 'Rematch')
+    await sees(bob, 'Ann wants a rematch.')
+    await click(ann, 'Cancel')
+    await bob.getByText('wants a rematch.').waitFor({ state: 'hidden' })
+    await sees(ann, 'Host an open game')
+    await tell(ann, 'Back in a minute', bob)
+    if (action === 'reloads') {
+      await ann.reload()
+      await sees(ann, 'Host an open game')
+    }
+
+    await click(bob, 'Rematch')
+    await sees(ann, 'Bob wants a rematch.')
+    await tell(bob, 'Now?', ann)
+    await takeScreenshots([ann], `room-withdrawn-${action.split(' ')[0]}`)
+    await click(ann, 'Rematch')
+    await Promise.all([sees(ann, 'turn'), sees(bob, 'turn')])
+  },
+)
+
+it('[DOC-3332] muting hides a player’s messages on one page, also after the start', async () => {
+  const [ann, bob] = await meet()
+  await tell(bob, 'Spam', ann)
+  await click(ann, 'Mute Bob')
+  await click(ann, 'Start')
+  await sees(bob, 'turn')
+  await tell(bob, 'More spam')
+  await tell(ann, 'Quiet', bob)
+  expect(await readChat(ann)).toEqual(['Ann', 'Quiet'])
+
+  await click(ann, 'Unmute Bob')
+  await sees(ann, 'More spam')
+})
+
+it('[DOC-3332] a message that fails stays in the input field', async () => {
+  const [ann, bob] = await meet()
+  await bob.route('**/chat', (route) => route.abort(), { times: 1 })
+  await say(bob, 'Hello')
+  await bob.getByRole('alert').filter({ hasText: /./ }).waitFor()
+  expect(await input(bob).inputValue()).toBe('Hello')
+
+  await click(bob, 'Send')
+  await sees(ann, 'Hello')
+  expect(await input(bob).inputValue()).toBe('')
+})
+
+it('[DOC-3332] a long name or message does not move the buttons', async () => {
+  const [ann, bob] = await meet('W'.repeat(200))
+  const sendButton = bob.getByRole('button', { name: 'Send' })
+  const before = await sendButton.boundingBox()
+
+  await tell(ann, 'M'.repeat(500), bob)
+  await tell(ann, `\u202Eevil Z${'\u030D'.repeat(200)}`, bob)
+
+  await takeScreenshots([bob], 'room-hostile')
+  expect(await sendButton.boundingBox()).toEqual(before)
+  expect(await bob.evaluate('document.documentElement.scrollWidth')).toBe(bob.viewportSize()?.width)
+  expect(await bob.getByRole('log').evaluate((log) => log.scrollWidth - log.clientWidth)).toBe(0)
+})
+
+it('[DOC-3333] the page passes the type check', async () => {
+  expect(await shell(`'${join(ROOT, 'node_modules/.bin/tsc')}'`, folder)).toBe('')
 })

@@ -12,7 +12,12 @@ import { SECRET_RULES } from '#support/queues.ts'
 
 const AsyncFunction = (async () => {}).constructor
 const DUEL = { teams: 2, team_size: 1, rules: SECRET_RULES, timeout_seconds: 3_600 }
-const MATCH_QUEUES = { duel: DUEL, pairs: { ...DUEL, team_size: 2 }, daily: { ...DUEL, async: true } }
+const MATCH_QUEUES = {
+  duel: DUEL,
+  werewolf: { ...DUEL, chat: true },
+  pairs: { ...DUEL, team_size: 2 },
+  daily: { ...DUEL, async: true },
+}
 const cluster = new InProcessCluster(
   { MATCH_QUEUES, PLAYER_KEY: randomUUID(), GUESTS: 'true' },
   { expectsErrors: true },
@@ -21,6 +26,8 @@ const banned = new Set<string>()
 const bans = { add: (id: string) => banned.add(id), has: jest.fn(async (id: string) => banned.has(id)) }
 const reports = { save: jest.fn() }
 const sleep = jest.fn(async (_ms: number) => {})
+const createError = (status: number, message: string) =>
+  Object.assign(new Error(message), { status, expose: true })
 let url: string
 let operator: ReturnType<typeof supertest.agent>
 
@@ -39,8 +46,6 @@ function runGuide(containing: string, variables: object): Promise<void> {
 beforeAll(async () => {
   const programs: ServerOptions[] = []
   const serve = (options: ServerOptions) => programs.push(options)
-  const createError = (status: number, message: string) =>
-    Object.assign(new Error(message), { status, expose: true })
   await runGuide('bans.has', { serve, bans, sleep, createError })
   await runGuide('reports.save', { serve, reports })
 
@@ -139,6 +144,21 @@ it('[DOC-2880] a ban skips a match that has ended, and withdraws the player’s 
   expect((await getMatch(body.match.match_id)).teams.flat()).toEqual([])
 })
 
+it('[DOC-3334] a ban rejects the player’s chat in a match that has ended', async () => {
+  const cheater = newUserId()
+  const matchId = await startMatch('werewolf', cheater)
+  await operator.post(`/game/matches/${matchId}/end`).send({}).expect(200)
+  const chat = () => operator.post(`/game/matches/${matchId}/chat`).send({ user_id: cheater, text: 'Hi' })
+  await chat().expect(204)
+
+  await ban(cheater).expect(204)
+
+  expect((await chat().expect(403)).body).toMatchObject({
+    code: 'rejected',
+    detail: 'This account is banned.',
+  })
+})
+
 it('[DOC-2880] a ban cancels a ticket that passed the hook before the ban, and was stored after it', async () => {
   const cheater = newUserId()
   const [checked, released] = [Promise.withResolvers<void>(), Promise.withResolvers<boolean>()]
@@ -182,6 +202,22 @@ it('[MATCH-105] the custom server example removes a player with the guide’s co
   expect(readProjectFile('examples/custom-server/main.ts')).toContain(
     code.slice(code.indexOf('async function removePlayer')),
   )
+})
+
+it('[DOC-3335] the guide’s beforeChat replaces links, and rejects chat while the game runs', async () => {
+  const serve = jest.fn<(options: ServerOptions) => void>()
+  await runGuide('werewolf', { serve, createError })
+  const message = {
+    userId: 'ann',
+    matchId: randomUUID(),
+    queue: 'werewolf',
+    text: 'See https://example.com now',
+  }
+  const send = (status: 'lobby' | 'running') =>
+    serve.mock.lastCall?.[0].beforeChat?.({ ...message, status, signal: AbortSignal.any([]) })
+
+  expect(send('lobby')).toBe('See [link] now')
+  expect(() => send('running')).toThrow('You can chat after the game.')
 })
 
 it('[DOC-2881] a page calls a custom route as a guest', async () => {
