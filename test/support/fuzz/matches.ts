@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { z } from 'zod'
 import { lobbyListResponse } from '#src/backend/schemas/lobby-list.ts'
-import type { moveMessage, ticketRequest } from '#src/backend/schemas/match-requests.ts'
+import type { chatRequest, moveMessage, ticketRequest } from '#src/backend/schemas/match-requests.ts'
 import {
   logPageResponse,
   matchListResponse,
@@ -58,9 +58,12 @@ interface UnusedMatch {
  * each time.
  */
 async function startServer() {
-  const asyncQueues = testQueues({ name: 'daily', isAsync: true, rules: directRules(secretRules) })
+  const moreQueues = testQueues(
+    { name: 'daily', isAsync: true, rules: directRules(secretRules) },
+    { name: 'talk', hasChat: true },
+  )
   const server = matchServer('protected', {
-    queues: new Map([...QUEUES, ...asyncQueues]),
+    queues: new Map([...QUEUES, ...moreQueues]),
     onTask: () => 'done',
   })
   const { advance, app, lines } = server
@@ -211,7 +214,16 @@ function lobbyReport(id: string): Report {
 /**
  * Sends a message on a new socket of the player. Returns the messages that follow it, and the close code and reason.
  */
-async function sendOnSocket({ app, request, advance }: Server, userId: string, message: string) {
+function sendOnSocket(server: Server, userId: string, message: string) {
+  return watchSocket(server, userId, (listener) => listener?.message(message))
+}
+
+/** Opens a socket for the player. Returns the messages that follow `act`, and the close code and reason. */
+async function watchSocket(
+  { app, request, advance }: Server,
+  userId: string,
+  act: (listener: SocketListener | undefined) => unknown,
+) {
   const session = bodyOf(await request('POST /game/start', toJson({ user_id: userId })))
   const { accept } = await upgrade(app, `/game/sessions/${session.session_id}/live`, bearer(OPERATOR))
   const received: Exact[] = []
@@ -227,7 +239,7 @@ async function sendOnSocket({ app, request, advance }: Server, userId: string, m
 
   await advance(0)
   received.length = 0
-  await listener?.message(message)
+  await act(listener)
   await advance(0)
   listener?.closed()
   return { received, close }
@@ -493,6 +505,35 @@ const targets: Record<string, Target<Server>> = {
     if (type) assert(!isAccepted({ status: problem.status, headers, body: toJson(problem) }))
     assert.deepEqual(stored, view)
     return false
+  },
+  async 'POST /game/matches/:match_id/chat'(server, mutate, id) {
+    const { userId, path, view } = (server.unusedMatch ??= await server.newMatch(id, 'talk'))
+    const sample: Required<z.input<typeof chatRequest>> = { text: 'gg', user_id: userId }
+    const body = toJson(mutate(sample))
+
+    let isSent = false
+    const { received } = await watchSocket(server, `${userId}-opponent`, async () => {
+      isSent = isAccepted(await server.request(`POST ${path}/chat`, body))
+    })
+    assert.deepEqual(
+      received.filter(({ type }) => type === 'chat'),
+      isSent ? [{ type: 'chat', match_id: view.match_id, ...parseExactly(body) }] : [],
+    )
+    return isSent
+  },
+  async 'a batch of chat'(server, mutate, id) {
+    const { userId, view } = (server.unusedMatch ??= await server.newMatch(id, 'talk'))
+    const delivery = { matchId: view.match_id, userId: `${userId}-opponent`, text: 'gg', to: [userId] }
+    const json = toJson(mutate({ deliveries: [delivery] }))
+
+    const { received, close } = await watchSocket(server, userId, () =>
+      server.meshEvents().onMessage('chat', json),
+    )
+    const messages = received.filter(({ type }) => type === 'chat')
+    assert.equal(close, '')
+    for (const { match_id, user_id, text } of messages)
+      assert.deepEqual([match_id, typeof user_id, typeof text], [view.match_id, 'string', 'string'])
+    return messages.length > 0
   },
   async 'live watch_matches'(server, mutate, id) {
     const { userId, view } = (server.unusedMatch ??= await newMatchAmongStrangers(server, id))

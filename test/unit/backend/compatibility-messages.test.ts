@@ -118,6 +118,19 @@ async function listLobbies(cluster: NewerCluster): Promise<void> {
   expect(cluster.sent.get('lobbies response')).not.toContain('{"isApplied":false}')
 }
 
+async function sendChat(cluster: NewerCluster): Promise<void> {
+  const eve = await connectPlayer(cluster, 'eve', 'eu')
+  const fay = await connectPlayer(cluster, 'fay', 'us')
+  const { body } = await eve.request('PUT /game/players/eve/ticket', { queue: 'duel', lobby: 'new' })
+  const { match_id: matchId, code } = body.match
+  await fay.request('PUT /game/players/fay/ticket', { lobby: code })
+
+  const send = () => eve.request(`POST /game/matches/${matchId}/chat`, { user_id: 'eve', text: 'hi' })
+  expect(await pushed(cluster, fay, send)).toEqual([
+    { type: 'chat', match_id: matchId, user_id: 'eve', text: 'hi' },
+  ])
+}
+
 async function relocate(cluster: NewerCluster, bob: Player): Promise<void> {
   const relocation = () => cluster.request('main', `POST ${bob.sessionPath}/relocate`, { region: 'eu' })
   expect(await pushed(cluster, bob, relocation)).toMatchObject([{ type: 'session', region: 'eu' }])
@@ -188,6 +201,7 @@ it('[UPG-30] servers work together if every message between them has unknown fie
   await queryServers(cluster)
   await runTask(cluster, ann, cid)
   await listLobbies(cluster)
+  await sendChat(cluster)
 
   expect(cluster.discards).toEqual([])
   expect(cluster.lines.filter(({ level }) => level === 'warn' || level === 'error')).toEqual([])
@@ -216,6 +230,11 @@ describe('a server that cannot read something', () => {
     const removed = await pushed(cluster, bob, () => cluster.settle(peer.broadcast('changes', changes)))
     expect(removed).toMatchObject([{ removed: ['ann'] }])
 
+    const lobby = await bob.request('PUT /game/players/bob/ticket', { queue: 'duel', lobby: 'new' })
+    const delivery = { matchId: lobby.body.match.match_id, userId: 'ann', text: 'hi', to: ['bob'] }
+    const chat = await pushed(cluster, bob, () => send('us', 'chat', { deliveries: [UNREADABLE, delivery] }))
+    expect(chat).toMatchObject([{ type: 'chat', text: 'hi' }])
+
     const request = { queue: 'duel', skill: 0, pool: '', latenciesMs: {} }
     const offer = { userId: 'ann', version: 1, number: 1, createdAtMs: 0, expiresAtMs: 4e12, request }
     await send('main', 'offers', [UNREADABLE, { offer, isWithdrawn: false }])
@@ -233,6 +252,7 @@ describe('a server that cannot read something', () => {
       'main: offer',
       'main: queue_report',
       'us: change_event',
+      'us: chat_message',
       'us: score_event',
     ])
   })

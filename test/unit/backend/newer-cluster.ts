@@ -38,7 +38,7 @@ export const UNKNOWN_FIELD = 'added_later'
 const MAPS = new Set(['latenciesMs', 'failoverPausedMs', 'queueDigests', 'views response'])
 
 const QUEUES = testQueues(
-  { rules: directRules(secretRules), backfill: true },
+  { rules: directRules(secretRules), backfill: true, hasChat: true },
   { name: 'letters', rules: directRules(secretRules), isAsync: true },
 )
 const OPERATOR = { authorization: `Bearer ${clusterCredentials().issue('operator', 'olga')}` }

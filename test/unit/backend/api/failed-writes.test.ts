@@ -178,11 +178,12 @@ const ROUTES: Record<string, Record<string, Prepare>> = {
   },
 }
 
-/** These sign a token, register a server in memory, and only read. */
+/** These sign a token, register a server in memory, only read, and relay a message. */
 const ROUTES_WITHOUT_WRITES = [
   'POST /game/guests',
   'POST /api/regions/register',
   'POST /api/placement/explain',
+  'POST /game/matches/{match_id}/chat',
 ]
 
 afterEach(() => void jest.restoreAllMocks())

@@ -40,6 +40,7 @@ describe('GET /openapi.json', () => {
       '/game/lobbies',
       '/game/matches/{match_id}',
       '/game/matches/{match_id}/backfill',
+      '/game/matches/{match_id}/chat',
       '/game/matches/{match_id}/end',
       '/game/matches/{match_id}/heartbeat',
       '/game/matches/{match_id}/leave',
