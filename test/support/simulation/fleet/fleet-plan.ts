@@ -101,6 +101,8 @@ export interface FleetPlan {
   readonly testsLog?: true
   /** Set if this run tests the list of lobbies. */
   readonly testsLobbyList?: true
+  /** Set if this run tests chat. */
+  readonly testsChat?: true
   /** Set if this run tests asynchronous matches. */
   readonly asyncMatches?: AsyncPlan
   /** Set if this run tests tasks. It says what happens when the faults end. */

@@ -50,6 +50,11 @@ function hasUnkeyedForward(request: OutgoingRequest): boolean {
   return request.headers[SESSION_ID_HEADER] !== undefined
 }
 
+/** A chat message is not idempotent either. A server takes a copy of its request for a new message. */
+function isChat(request: OutgoingRequest): boolean {
+  return request.url.endsWith('/chat')
+}
+
 export interface FleetResult {
   readonly operations: number
   readonly responded: number
@@ -129,7 +134,8 @@ export class FleetWorld {
       random: this.random('network'),
       trace: this.trace,
       injectedFaults,
-      mayRepeat: (request) => plan.sessionSettings.policy !== 'allow' || !hasUnkeyedForward(request),
+      mayRepeat: (request) =>
+        !isChat(request) && (plan.sessionSettings.policy !== 'allow' || !hasUnkeyedForward(request)),
       onRepeated: ({ headers }) => {
         const operation = this.history.operations[parseOperationNumber(headers[REQUEST_ID_HEADER])]
         if (operation) operation.isRepeated = true

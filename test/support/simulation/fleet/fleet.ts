@@ -1,6 +1,7 @@
 import { RealTimeGuard } from '../world/real-time-guard.ts'
 import type { Counts, Violation } from '#src/lab/simulator/world/trace.ts'
 import { AsyncFleet } from './async/async-fleet.ts'
+import { ChatFleet } from './chat/chat-fleet.ts'
 import { FIRST_LEASE_MS, lapsedRegions } from './database/sim-registry.ts'
 import { AFTERMATH_MS } from './fault-log.ts'
 import { FinalState } from './final-state.ts'
@@ -104,6 +105,7 @@ function createFleet(world: FleetWorld, sabotage: Sabotage) {
   if (asyncMatches) return new AsyncFleet(world, asyncMatches, sabotage)
   if (testsLog) return new LogFleet(world, sabotage)
   if (world.plan.testsLobbyList) return new ListFleet(world, sabotage)
+  if (world.plan.testsChat) return new ChatFleet(world, sabotage)
   if (delays) return new DeadlineFleet(world, delays, sabotage)
   if (serverFailure) return new PresenceFleet(world, serverFailure, sabotage)
   if (totalOutages) return new TurnFleet(world, totalOutages, sabotage)

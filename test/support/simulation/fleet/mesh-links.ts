@@ -20,6 +20,8 @@ export class MeshLinks {
   /** The hosts that receive no frames, and those whose frames are lost. Their HTTP traffic is unaffected. */
   readonly blockedInbound = new Set<string>()
   readonly blockedOutbound = new Set<string>()
+  /** The fraction of frames that are sent twice. */
+  duplicateShare = 0
   readonly #listening = new Map<string, Listening>()
   readonly #scheduler: Scheduler
   readonly #links: Links
@@ -43,15 +45,16 @@ export class MeshLinks {
 
   /**
    * While the links hold up frames, some direct messages also arrive a second time, late. Repeating the frame would
-   * test nothing, because the mesh discards duplicate requests.
+   * test nothing, because the mesh discards duplicate requests. Chat relies on that, so it is not repeated here.
    */
   withRepeats(events: MeshEvents, simProcess: SimProcess): MeshEvents {
     return {
       ...events,
       onMessage: (...message) => {
         const { heldUpShare, heldUpMs } = this.#links.quality
+        const [topic] = message
         events.onMessage(...message)
-        if (heldUpShare > 0 && this.#random.next() < heldUpShare)
+        if (topic !== 'chat' && heldUpShare > 0 && this.#random.next() < heldUpShare)
           simProcess.arm(this.#random.next() * heldUpMs, () => events.onMessage(...message))
       },
     }
@@ -66,7 +69,11 @@ export class MeshLinks {
         handler = frameHandler
         this.#listening.set(address, { simProcess, handler })
       },
-      send: (to, frame) => this.#transmit(address, to, frame, simProcess, () => handler),
+      send: (to, frame) => {
+        const transmit = () => this.#transmit(address, to, frame, simProcess, () => handler)
+        transmit()
+        if (this.duplicateShare > 0 && this.#random.next() < this.duplicateShare) transmit()
+      },
       drop: () => {},
       close: async () => {
         handler = undefined

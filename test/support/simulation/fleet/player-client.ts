@@ -14,6 +14,9 @@ const TIMEOUT_MS = 3_000
 const SOCKET_MOVE_SHARE = 0.5
 const MAX_RESPONSE_BYTES = 256 * 1024
 
+type Method = 'GET' | 'POST' | 'PUT' | 'DELETE'
+type Send = (deadline: Deadline) => Promise<IncomingResponse | undefined>
+
 /** A well-behaved player's requests and sockets. Each of them goes to a random server. */
 export class PlayerClient<View> {
   readonly runtime: Runtime
@@ -73,20 +76,18 @@ export class PlayerClient<View> {
   }
 
   /** Retries until a server accepts or rejects the request, and returns the body of that response. */
-  async send(method: 'GET' | 'POST' | 'PUT', path: string, body?: object): Promise<string> {
+  async send(method: Method, path: string, body?: object): Promise<string> {
     for (;;) {
-      const responseBody = await this.#attempt(({ signal }) =>
-        this.#world.network.client(this.#simProcess).send({
-          method,
-          url: pick(this.random, this.#origins) + path,
-          headers: body ? { 'content-type': 'application/json' } : {},
-          ...(body && { body: JSON.stringify(body) }),
-          signal,
-          maxResponseBytes: MAX_RESPONSE_BYTES,
-        }),
+      const responseBody = await this.#attempt((deadline) =>
+        this.#request(method, pick(this.random, this.#origins) + path, body, deadline),
       )
       if (responseBody !== undefined) return responseBody
     }
+  }
+
+  /** Makes one attempt. Returns the response's status, or undefined if there is no response. */
+  async postOnce(url: string, body: object): Promise<number | undefined> {
+    return (await this.#tryOnce((deadline) => this.#request('POST', url, body, deadline)))?.status
   }
 
   backOff(): Promise<void> {
@@ -97,13 +98,27 @@ export class PlayerClient<View> {
     return this.runtime.sleep(between(this.random, shortestMs, longestMs))
   }
 
-  /** Returns the body of a final response. Otherwise, backs off and returns undefined. */
-  async #attempt(
-    send: (deadline: Deadline) => Promise<IncomingResponse | undefined>,
-  ): Promise<string | undefined> {
-    const response = await withDeadline(this.runtime, TIMEOUT_MS, send).catch((error: unknown) => {
-      if (!(error instanceof OperatingError)) throw error
+  #request(method: Method, url: string, body: object | undefined, { signal }: Deadline) {
+    return this.#world.network.client(this.#simProcess).send({
+      method,
+      url,
+      headers: body ? { 'content-type': 'application/json' } : {},
+      ...(body && { body: JSON.stringify(body) }),
+      signal,
+      maxResponseBytes: MAX_RESPONSE_BYTES,
     })
+  }
+
+  #tryOnce(send: Send): Promise<IncomingResponse | undefined> {
+    return withDeadline(this.runtime, TIMEOUT_MS, send).catch((error: unknown) => {
+      if (!(error instanceof OperatingError)) throw error
+      return undefined
+    })
+  }
+
+  /** Returns the body of a final response. Otherwise, backs off and returns undefined. */
+  async #attempt(send: Send): Promise<string | undefined> {
+    const response = await this.#tryOnce(send)
     // A faulty proxy can truncate a response.
     const json = response && (tryParseJson(response.body) as { code?: string } | undefined)
     // A cooldown can last hours, so the real clients do not wait for it either.

@@ -13,6 +13,7 @@ export type FleetRule =
   | ClockRule
   | LogRule
   | LobbyListRule
+  | ChatRule
   | AsyncRule
   | TaskRule
   | LivenessRule
@@ -135,6 +136,12 @@ type LobbyListRule =
   | 'an unlisted lobby was listed'
   | 'a list of lobbies has a user ID or a match ID'
   | 'a list of lobbies is wrong after the faults ended'
+
+type ChatRule =
+  | 'a player outside a match received its chat'
+  | "a nonmember's chat was delivered"
+  | 'a chat message was received twice'
+  | 'a healthy cluster lost a chat message'
 
 type AsyncRule =
   | "an open seat is missing from its player's list"
