@@ -1,7 +1,7 @@
 // Chat is never stored. Suppose that Ann, on `eu`, writes to Bob, on `us`:
 //
 // 1. `eu` takes the members from the match's row, which it usually has in memory (`conversation.ts`).
-// 2. It sends the message to Ann's sockets, and to the servers that the row names for the others (`chat-outbox.ts`).
+// 2. It sends the message to the server that the row names for each member (`chat-outbox.ts`).
 // 3. `us` checks that Bob's ticket still leads to this conversation, and sends the message to his sockets.
 //
 // No step is retried, so a request reaches each socket at most once. Decision 33 explains the limits that keep chat
@@ -17,7 +17,7 @@ import { LimitError } from '../admission/admission.ts'
 import { MatchRejectedError } from '../matches/errors.ts'
 import type { LocalMatches } from '../matches/local-matches.ts'
 import { checkNotLeft, checkReader } from '../matches/match-access.ts'
-import type { Match, Member } from '../matches/match.ts'
+import type { Match } from '../matches/match.ts'
 import type { FollowedTickets } from '../matchmaking/followed-tickets.ts'
 import type { Queues } from '../matchmaking/queue.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
@@ -81,16 +81,16 @@ export class Chat {
     const { matchId, match, members } = await this.#readConversation(message, context.deadline)
     const text = (await guardChat?.({ ...message, matchId }, match, context)) ?? message.text
     // The hook comes first, so that the players whom it rejects cannot silence the others.
-    const to = userIdsOf(members)
-    if (!this.#conversationRates.tryCharge(matchId, to.length)) throw CONVERSATION_FULL
+    if (!this.#conversationRates.tryCharge(matchId, members.length)) throw CONVERSATION_FULL
 
-    const delivery = { matchId, userId: message.userId, text, to }
-    // A member can have a socket here that the row does not name.
-    this.#deliver(delivery)
-
+    // Each member's message goes to one server, or a member who switches servers could receive it twice. If the row
+    // names no working peer, this server is the only one that can still reach the member.
     const byPeer = Map.groupBy(members, ({ server }) => server && discovery.peerName(server))
-    for (const [peerName, group] of byPeer)
-      if (peerName) this.#outbox.add(peerName, JSON.stringify({ ...delivery, to: userIdsOf(group) }))
+    for (const [peerName, group] of byPeer) {
+      const delivery = { matchId, userId: message.userId, text, to: group.map(({ userId }) => userId) }
+      if (peerName) this.#outbox.add(peerName, JSON.stringify(delivery))
+      else this.#deliver(delivery)
+    }
   }
 
   /** Handles a batch from another server. An overloaded server drops it. */
@@ -103,12 +103,8 @@ export class Chat {
   #deliverBatch(json: string): void {
     const { reportDiscard } = this.#deps
     const batch = readValue(batchSchema, tryParseJson(json), 'chat_message', reportDiscard)
-    for (const delivery of readEntries(
-      deliverySchema,
-      batch?.deliveries ?? [],
-      'chat_message',
-      reportDiscard,
-    ))
+    const deliveries = readEntries(deliverySchema, batch?.deliveries ?? [], 'chat_message', reportDiscard)
+    for (const delivery of deliveries)
       // Each server counts by itself, so guests who send through 100 servers could otherwise multiply the rate here.
       if (this.#conversationRates.tryCharge(delivery.matchId, delivery.to.length)) this.#deliver(delivery)
   }
@@ -129,7 +125,7 @@ export class Chat {
 
     const id = conversationId(match)
     const ended = id === matchId ? undefined : await localMatches.readProbableRow(id, deadline)
-    const members = conversationMembers(ended ? [match, ended] : [match], runtime.wallNowMs())
+    const members = conversationMembers(ended ? [ended, match] : [match], runtime.wallNowMs())
     if (members.some((member) => member.userId === userId))
       return { matchId: id, match: ended ?? match, members }
 
@@ -145,8 +141,4 @@ export class Chat {
       if (state && isInConversation(state, matchId)) ticket.sendChat(json)
     }
   }
-}
-
-function userIdsOf(members: readonly Member[]): string[] {
-  return [...new Set(members.map(({ userId }) => userId))]
 }

@@ -11,11 +11,12 @@ export function conversationId(match: Match): string {
   return (!hasStarted(match) && match.lobby?.rematch?.endedMatchId) || match.matchId
 }
 
-/** Returns the members who can still chat. A player who is in both matches is listed twice. */
+/** Returns each member who can still chat once. A later match's entry wins, because it names their current server. */
 export function conversationMembers(matches: readonly Match[], nowMs: number): Member[] {
-  return matches
+  const members = matches
     .filter((match) => match.status !== 'ended' || nowMs < match.endedAtMs + CHAT_AFTER_END_MS)
     .flatMap(currentMembers)
+  return [...new Map(members.map((member) => [member.userId, member])).values()]
 }
 
 /**

@@ -80,6 +80,20 @@ describe('a conversation', () => {
     expect([received('ann').length, received('bob').length]).toEqual([1, 1])
   })
 
+  it('[CHAT-3270] does not reach a member twice who switches servers while a message is on its way', async () => {
+    const { sockets, faults, connect, connectToMain, send, advance } = await finishMatch()
+    sockets.get('bob')?.close()
+    const first = connectToMain('bob')
+    await advance(1_000)
+
+    faults.responseMs.regional = 800
+    await send('ann', 'hello')
+    first.close()
+    const second = connect('bob')
+    await advance(1_000)
+    expect([...first.messages, ...second.messages].filter(({ type }) => type === 'chat')).toHaveLength(1)
+  })
+
   it('[CHAT-3271] excludes strangers, and players who have left or were removed', async () => {
     const { match, send, recipients, advance } = await openLobby(['ann', 'bob', 'cy', 'di'])
     await match.leave('cy')
@@ -135,6 +149,15 @@ describe("a rematch's lobby", () => {
     expect(await recipients('bob', match.matchId)).toEqual(THREE)
     expect(await recipients('cy', rematch.matchId)).toEqual(THREE)
     expect(received('ann').map((message) => message['match_id'])).toEqual(Array(3).fill(match.matchId))
+  })
+
+  it('[CHAT-3272] reaches a member of the lobby who has changed servers since the end', async () => {
+    const { sockets, connectToMain, acceptRematch, recipients } = await finishMatch(THREE)
+    sockets.get('bob')?.close()
+    sockets.set('bob', connectToMain('bob'))
+    const rematch = await acceptRematch('bob')
+
+    expect(await recipients('bob', rematch.matchId)).toEqual(THREE)
   })
 
   it('[CHAT-3272] keeps only its own members after five minutes', async () => {
