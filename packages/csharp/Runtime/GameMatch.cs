@@ -354,7 +354,7 @@ namespace Gamemesh
         /// Sends 1 to 500 characters to the connected members, including this player, who receive
         /// them in <see cref="GameSession.ChatReceived"/>. It works in the lobby, during the match,
         /// and for five minutes after the end. Messages are sent in call order, and are never
-        /// retried.
+        /// retried. In a rematch, call this method on the new match.
         /// </summary>
         /// <exception cref="GamemeshException">
         /// The code is <c>forbidden</c> if the queue lacks the <c>chat</c> setting, <c>rejected</c>

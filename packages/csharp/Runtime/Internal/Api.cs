@@ -63,7 +63,7 @@ namespace Gamemesh.Internal
         public Connection? Connection { get; set; }
 
         /// <summary>
-        /// It belongs to the session, because a conversation continues from a match to its rematch.
+        /// One queue serves all matches, so messages keep their order into a rematch.
         /// </summary>
         public WriteQueue ChatQueue { get; } = new(Servers.Platform.ClientContext);
 
@@ -165,7 +165,7 @@ namespace Gamemesh.Internal
             {
                 throw new OperationCanceledException(cancellation);
             }
-            // The hook runs before the delivery, and no earlier attempt exists.
+            // If `beforeChat` fails, nobody has received the message.
             catch (GamemeshException error)
                 when (isWrite && error.MayHaveTakenEffect && error.Code != "hook_failed")
             {

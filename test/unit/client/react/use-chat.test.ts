@@ -77,6 +77,15 @@ it('[CLIENT-3304] shows a message only with its own match, whichever arrives fir
   expect(await chat.texts()).toEqual(['early'])
 })
 
+it('[CLIENT-3304] starts over in a lobby that the player has joined before', async () => {
+  enter(1, LOBBY)
+  using chat = renderChat()
+  say(1, 'old')
+  enter(2, LOBBY)
+  enter(1, LOBBY, 3)
+  expect(await chat.texts()).toEqual([])
+})
+
 it('[CLIENT-3304] after a reload, shows the messages of an ended match, and keeps them in its rematch', async () => {
   enter(1, ENDED)
   using chat = renderChat()
