@@ -44,7 +44,7 @@ export function createMeshApp(deps: MeshAppDeps, streams: EventStreams): Express
   app.use(meshRouter(node, streams, auth))
   app.use(metricsRouter(node.metrics, auth.allow('operator')))
 
-  app.use(notFound('no route matches this path; docs/gossip/mesh.md lists the routes'))
+  app.use(notFound('no route matches this path; docs/reference/mesh-nodes.md lists the routes'))
   // The problem type is `about:blank`, which is how the CLI distinguishes a mesh node from other Gamemesh servers.
   app.use(errorHandler(deps.runtime, () => ({ type: 'about:blank' })))
   return app

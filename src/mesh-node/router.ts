@@ -24,7 +24,7 @@ export const MAX_LISTED_LENGTH = 8 * 1_048_576
 const DEFAULT_QUERY_MS = 5_000
 const MAX_QUERY_MS = 60_000
 
-/** The mesh node's HTTP routes, documented in docs/gossip/mesh.md. */
+/** The mesh node's HTTP routes, documented in docs/reference/mesh-nodes.md. */
 export function meshRouter(node: NodeControl, streams: EventStreams, { allow }: Auth): Router {
   const operator = allow('operator')
   const json = exactJsonBody(parseJson, { maxBytes: MAX_BODY_BYTES })
