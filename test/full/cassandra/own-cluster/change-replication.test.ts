@@ -7,9 +7,10 @@ import { readProjectFile } from '#support/project-files.ts'
 /** `nodetool` runs on the first node, so that is the one that the guide adds. */
 const SITES = ['asia', 'eu', 'us']
 
-/** Returns the commands in the numbered steps that follow the text, for sites with one replica each. */
-function documentedSteps(text: string): string[] {
-  const [, steps = ''] = readProjectFile('docs/operate/multi-site.md').split(text)[1]?.split('\n\n') ?? []
+/** Returns the commands in the numbered steps under the heading, for sites with one replica each. */
+function documentedSteps(heading: string): string[] {
+  const [, section = ''] = readProjectFile('docs/operate/multi-site.md').split(`### ${heading}\n`)
+  const steps = section.split('\n\n').find((paragraph) => paragraph.startsWith('1. ')) ?? ''
   return steps
     .matchAll(/[Rr]un `((?:nodetool|ALTER) [^`]+)`/g)
     .map(([, command = '']) => command.replaceAll(': 3', ': 1'))
@@ -39,8 +40,8 @@ it('[SITE-2901] the documented steps add a site, and remove one that has been sh
   const cql = (query: string) => client.execute(query, [], { host: hostIn('asia') })
   // The driver forgets the node soon after `removenode`.
   const usHostId = String(hostIn('us').hostId)
-  const follow = async (text: string) => {
-    for (const step of documentedSteps(text)) {
+  const follow = async (heading: string) => {
+    for (const step of documentedSteps(heading)) {
       const command = step.replace('HOST_ID', usHostId)
       for (const each of new Set([command, command.replace('game_backend', 'system_auth')]))
         await (each.startsWith('nodetool') ? shell(each) : cql(each))
@@ -53,14 +54,14 @@ it('[SITE-2901] the documented steps add a site, and remove one that has been sh
   await client.execute("INSERT INTO game_backend.players (name) VALUES ('ann')", [], { host: hostIn('eu') })
   const readInAsia = async () => (await cql('SELECT name FROM game_backend.players')).rows
 
-  await follow('To **add a site**')
+  await follow('Add a site')
   expect(await readInAsia()).toMatchObject([{ name: 'ann' }])
 
   // Cassandra rejects every change of the replication while it remembers a node that shut down cleanly.
   if (us.pid) process.kill(us.pid, 'SIGTERM')
   else await us.kill()
   await eventually('us is down', async () => /^DN/m.test(await shell('nodetool status')))
-  await follow('To **remove a site**')
+  await follow('Remove a site')
   const { rows } = await cql("SELECT * FROM system_schema.keyspaces WHERE keyspace_name = 'game_backend'")
   expect(Object.keys(rows[0]?.['replication']).toSorted()).toEqual(['asia', 'class', 'eu'])
   expect(await readInAsia()).toMatchObject([{ name: 'ann' }])
