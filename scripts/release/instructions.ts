@@ -39,6 +39,7 @@ export const EDITS: Readonly<Record<string, readonly Edit[]>> = {
   'docs/operate/backups.md': [NPX_COMMANDS],
   'docs/operate/console.md': [NPX_COMMANDS],
   'docs/operate/placement.md': [NPX_COMMANDS],
+  'docs/reference/cassandra-backups.md': [NPX_COMMANDS],
   'docs/build/hooks.md': [
     [/The package is not on npm, .*?\.tgz`/, 'In another project, run `npm install gamemesh`'],
   ],

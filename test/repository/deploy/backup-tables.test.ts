@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
 import { SCHEMA_STEPS } from '#src/backend/storage/cassandra/schema/schema-steps.ts'
+import { readProjectFile } from '#support/project-files.ts'
 
-const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../docs/operate/backups.md'), 'utf8')
+const OPERATIONS = readProjectFile('docs/reference/cassandra-backups.md')
 
 const captures = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, found = '']) => found)
 

@@ -69,7 +69,13 @@ it('[PACK-842] a release requires instructions that install from npm, and one co
   for (const page of Object.keys(EDITS)) cpSync(join(ROOT, page), join(root, page))
   syncInstructions(root)
   expect(() => checkInstructions(root)).not.toThrow()
-  for (const page of ['build/sessions', 'operate/backups', 'operate/console', 'operate/placement'])
+  for (const page of [
+    'build/sessions',
+    'operate/backups',
+    'operate/console',
+    'operate/placement',
+    'reference/cassandra-backups',
+  ])
     expect(readFileSync(join(root, `docs/${page}.md`), 'utf8')).not.toContain('bin/gamemesh.js')
 
   const tutorial = join(root, 'docs/start/tutorial.md')

@@ -21,7 +21,7 @@ import { inTime, runtime } from '#support/cassandra/keyspaces.ts'
 import { withNpxCommands } from '../../../../scripts/release/instructions.ts'
 import { operator } from '#support/cassandra/operator.ts'
 
-const GUIDE = 'docs/operate/backups.md'
+const GUIDE = 'docs/reference/cassandra-backups.md'
 const DEADLINE_MS = 30_000
 
 let cluster: CassandraCluster
