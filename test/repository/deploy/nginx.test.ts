@@ -1,10 +1,6 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, it } from '@jest/globals'
+import { readProjectFile } from '#support/project-files.ts'
 
-const read = (path: string) => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8')
-
-it('[OPS-1060] the guide shows deploy/nginx.conf, which test/full runs', () => {
-  const withoutHeading = read('deploy/nginx.conf').replace(/^#.*\n/, '')
-  expect(read('docs/operate/reverse-proxies.md')).toContain(`\`\`\`nginx\n${withoutHeading}\`\`\``)
+it('[OPS-1060] the guide links to deploy/nginx.conf, which test/full runs', () => {
+  expect(readProjectFile('docs/operate/reverse-proxies.md')).toContain('](../../deploy/nginx.conf)')
 })
