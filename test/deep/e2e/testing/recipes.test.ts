@@ -17,8 +17,8 @@ import { joinAsGuest, playAlone, useProjects } from '#support/rules-project.ts'
 const ROOT = join(import.meta.dirname, '../../../..')
 const PAGE = readFileSync(join(ROOT, 'docs/build/recipes.md'), 'utf8')
 
-function codeBlocks(language: string, page = PAGE): string[] {
-  return [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)].flatMap(([, name, code = '']) =>
+function codeBlocks(language: string): string[] {
+  return [...PAGE.matchAll(/^```(\w+)\n(.*?)^```/gms)].flatMap(([, name, code = '']) =>
     name === language ? code : [],
   )
 }
@@ -36,8 +36,8 @@ const [
   ELIMINATION = '',
   PAUSE = '',
   STORED_DECK = '',
+  PHASES = '',
 ] = codeBlocks('ts')
-const PHASES = codeBlocks('ts', readFileSync(join(ROOT, 'docs/start/boardgame-io.md'), 'utf8')).at(-1) ?? ''
 const SECOND_DEPLOY = FIRST_DEPLOY.replace('STARTS_IN_NEW_FORMAT = false', 'STARTS_IN_NEW_FORMAT = true')
 const BEFORE_DEPLOYS = `export function reduce(state, event, { players }) {
   if (event.type === 'move') state.scores[players.find(({ userId }) => userId === event.userId).team] += 1
@@ -72,7 +72,7 @@ function checkTypes(sources: string[], overrides = {}) {
 
 describe('the recipes', () => {
   it('[RULES-810] have no type errors', () => {
-    expect(checkTypes([...codeBlocks('ts'), SECOND_DEPLOY, PHASES])).toMatchObject({ stdout: '', status: 0 })
+    expect(checkTypes([...codeBlocks('ts'), SECOND_DEPLOY])).toMatchObject({ stdout: '', status: 0 })
   })
 
   it.each(Object.entries({ QUIZ, DECK, TABLE }))(
@@ -99,7 +99,7 @@ describe('the recipes', () => {
     )
     const modules = ['template/rules.ts', 'examples/ratings/rules.ts'].map((path) => readProjectFile(path))
     const typos: string[] = []
-    const sources = [...codeBlocks('ts'), PHASES, ...guides, ...modules].map((source) =>
+    const sources = [...codeBlocks('ts'), ...guides, ...modules].map((source) =>
       source.replaceAll(/(?<=(?:return |=> \()\{)(?=\s+state\b)/g, () => {
         typos.push(`typo${typos.length}`)
         return `${typos.at(-1)}: 1,`
