@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { GamemeshError } from '../../src/client/index.ts'
 import { measureStatements } from '../../test/support/load/deployment.ts'
 import { Pacer } from '../../test/support/load/pacer.ts'
 import { atLeast, atMost, type Check, report } from '../load/scenario.ts'
@@ -7,6 +8,8 @@ import { summarize } from '../load/timed-play/experience.ts'
 import { sum } from '../statistics.ts'
 
 const CHAT_INTERVAL_MS = 10_000
+/** Long enough for a request to time out. */
+const DRAIN_MS = 6_000
 const TEXT = 'Good move! Do you have time for one more game?'
 /**
  * This order cancels the drift of servers that are still warming up. If four periods last a multiple of 30 s, it also
@@ -25,12 +28,23 @@ export async function* measureCosts(
   await using arena = await startArena(directory, { hasChat: true })
   const sessions = (await arena.addDuels(players / 2)).flatMap((duel) => duel.sessions)
   const messages = { sent: 0, failed: 0, received: 0 }
+  const failures: Record<string, number> = {}
   for (const session of sessions) session.on('chat', () => messages.received++)
   using pacer = new Pacer(sessions, CHAT_INTERVAL_MS, ({ match }) => {
     messages.sent++
-    match?.chat(TEXT).catch(() => messages.failed++)
+    match?.chat(TEXT).catch(({ code, limit }: GamemeshError) => {
+      messages.failed++
+      failures[limit ?? code] = (failures[limit ?? code] ?? 0) + 1
+    })
   })
   await sleep(seconds * 1_000)
+
+  // Cold servers can be overloaded, and then shed chat, so the targets apply from here on.
+  pacer.speed = 0
+  await sleep(DRAIN_MS)
+  yield report('Messages sent during the warm-up', messages.sent)
+  yield report('Messages that failed during the warm-up', messages.failed)
+  Object.assign(messages, { sent: 0, failed: 0, received: 0 })
 
   const periodSeconds = (2 * seconds) / PERIODS_HAVE_CHAT.length
   async function measurePeriod(hasChat: boolean) {
@@ -56,7 +70,8 @@ export async function* measureCosts(
   }
   const microsPerMessage = (rate('cpuMicros', true) - rate('cpuMicros', false)) / rate('sent', true)
 
-  yield report('Messages sent, including the warm-up', messages.sent)
+  console.error(`  the reasons for failures, including the warm-up: ${JSON.stringify(failures)}`)
+  yield report('Messages sent', messages.sent)
   yield atMost('Messages that failed', messages.failed, 0)
   yield atLeast('Messages received, by the sender and the opponent', messages.received, 2 * messages.sent)
   yield report('CPU time per message', microsPerMessage, ' µs')
