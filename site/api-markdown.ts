@@ -30,11 +30,25 @@ const VARIABLES: Readonly<Record<string, string>> = {
 }
 /** These members are public only because Gamemesh's own modules use them. */
 const INTERNAL = ['GossipNode.start', 'Query.add', 'Query.end']
+/** A studio never names these exports. They exist for the signatures of others, or for Gamemesh's own tests. */
+const HIDDEN_EXPORTS = [
+  'BoardgameEngine',
+  'EngineConfig',
+  'EventOf',
+  'GameDefinition',
+  'MemoryHub',
+  'NetworkType',
+  'NodeEnvironment',
+  'TcpLimits',
+  'Transport',
+  'TransportFactory',
+]
 const MAX_CODE_WIDTH = 80
 const EXPORTED_TYPE = [ReflectionKind.Class, ReflectionKind.Interface, ReflectionKind.TypeAlias]
 
 /** Returns the blocks of a page. */
-export function renderExports(exports: readonly DeclarationReflection[], main: readonly string[]): string[] {
+export function renderExports(all: readonly DeclarationReflection[], main: readonly string[]): string[] {
+  const exports = all.filter(({ name }) => !HIDDEN_EXPORTS.includes(name))
   const byName = new Map<string, DeclarationReflection>(exports.map((item) => [item.name, item]))
   const others = [...byName.keys()].filter((name) => !main.includes(name)).sort()
 
@@ -214,7 +228,9 @@ function fieldsOf(type: SomeType | undefined): DeclarationReflection[] {
 
 /** Links to the exported types that a code block names, because a code block cannot contain links. */
 function seeAlso(...types: (SomeType | undefined)[]): string {
-  const links = exportedTypesIn(types).map((name) => link(name, name))
+  const links = exportedTypesIn(types)
+    .filter((name) => !HIDDEN_EXPORTS.includes(name))
+    .map((name) => link(name, name))
   return links.length > 0 ? `See ${links.join(', ')}.` : ''
 }
 

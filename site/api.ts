@@ -70,7 +70,7 @@ const PAGES: readonly Page[] = [
     file: 'boardgame-io-api.md',
     title: 'boardgame.io API',
     intro:
-      'Everything that `gamemesh/boardgame-io` and `@gamemesh/client/boardgame-io` export. Both are experimental. ' +
+      'What `gamemesh/boardgame-io` and `@gamemesh/client/boardgame-io` export. Both are experimental. ' +
       'For an introduction, see [boardgame.io](../start/boardgame-io.md).',
     modules: ['boardgame-io', 'client/boardgame-io'],
     main: [
@@ -127,7 +127,7 @@ const PAGES: readonly Page[] = [
     file: 'mesh-api.md',
     title: 'Mesh API',
     intro:
-      'Everything that `@gamemesh/mesh` and `gamemesh/gossip` export. For an introduction, see [The mesh](../gossip/mesh.md).',
+      'What `@gamemesh/mesh` and `gamemesh/gossip` export. For an introduction, see [The mesh](../gossip/mesh.md).',
     modules: ['mesh/sdk'],
     main: ['createNode', 'NodeOptions', 'GossipNode', 'NodeEvent', 'ValueType'],
   },
