@@ -56,7 +56,7 @@ describe('a player gains nothing by stalling, leaving or going away', () => {
     }),
     'the log guide': () => ({ rules: rulesIn('build/log', 'Write the log'), hasWon: isNotLoser }),
     'the phases': () => ({
-      rules: rulesIn('start/boardgame-io', 'Split a game into phases'),
+      rules: recipe('Split a game into phases'),
       moves: ({ me }) => [
         { name: 'placeBid', value: 1 },
         { name: 'playCard', value: me.hand[0] },
