@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { globSync, rmSync } from 'node:fs'
+import { globSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
@@ -293,5 +293,20 @@ it('[DOC-3332] a long name or message does not move the buttons', async () => {
 })
 
 it('[DOC-3333] the page passes the type check', async () => {
-  expect(await shell(`'${join(ROOT, 'node_modules/.bin/tsc')}'`, folder)).toBe('')
+  // `dist` has declarations only after `npm run build`, so the types come from the sources.
+  const paths = {
+    gamemesh: [join(ROOT, 'src/index.ts')],
+    'gamemesh/*': [join(ROOT, 'src/*/index.ts')],
+    '@gamemesh/client': [join(ROOT, 'src/client/index.ts')],
+    '@gamemesh/client/*': [join(ROOT, 'src/client/*/index.ts')],
+  }
+  const config = {
+    extends: './tsconfig.json',
+    compilerOptions: { paths, exactOptionalPropertyTypes: true },
+    include: ['src'],
+  }
+  writeFileSync(join(folder, 'tsconfig.sources.json'), JSON.stringify(config))
+
+  const compiler = join(ROOT, 'node_modules/.bin/tsc')
+  expect(await shell(`'${compiler}' -p tsconfig.sources.json`, folder)).toBe('')
 })
