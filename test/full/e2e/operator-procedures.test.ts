@@ -218,7 +218,7 @@ itNeeding('a POSIX shell')(
 
 describe('an update', () => {
   const game = ['data.json', 'rules.ts']
-  const settings = ['.env', '.env.local', '.gamemesh-up.json', 'Caddyfile']
+  const settings = ['.env', '.env.local', '.gamemesh-up.json', 'Caddyfile', 'compose.override.yaml']
   const data = ['data/file', 'data.cluster/file', 'data.old.1/file', 'backups/file', 'game.export']
 
   function createFiles(project: string, names: readonly string[]): void {
