@@ -13,7 +13,7 @@ import { eventually } from '#support/eventually.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
 import { ANN, BOB, next, type ProbeName, PROBES, QUEUE, SETTINGS } from './probes.ts'
 
-/** The probes whose results differ, each with the subject of its row in the guide's table. */
+/** The probes whose results differ, each with the subject of its row in the reference's table. */
 const DIFFERENCES: Partial<Record<ProbeName, string>> = {
   'the date in top-level code': 'Top-level code',
   'an error that reveals a saved Math.random': 'Top-level code',
@@ -113,10 +113,11 @@ describe('a local match and a match on a server', () => {
   })
 
   it.each(names.filter((name) => DIFFERENCES[name]))(
-    '[LOCAL-1880] differ on %s, as the guide says',
+    '[LOCAL-1880] differ on %s, as the reference says',
     async (name) => {
       const [local, online] = await probeBoth(name)
-      const [, table] = readProjectFile('docs/build/offline.md').split('## Differences from a server')
+      const reference = readProjectFile('docs/reference/rules-environment.md')
+      const [, table] = reference.split('## Differences in local play')
       expect(local).not.toEqual(online)
       expect(table).toContain(`\n| ${DIFFERENCES[name]} |`)
     },
