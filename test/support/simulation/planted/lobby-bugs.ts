@@ -20,7 +20,8 @@ function reuseRolls(): Sabotage {
       return withMethods(store, {
         async read(table, key, ...args) {
           const row = await store.read(table, key, ...args)
-          if (row) stateVersions.set(`${key} ${row.version}`, JSON.parse(row.data).stateVersion)
+          if (row && table === 'matches')
+            stateVersions.set(`${key} ${row.version}`, JSON.parse(row.data).stateVersion)
           return row
         },
         compareAndSet(table, key, expected, row, deadline) {
