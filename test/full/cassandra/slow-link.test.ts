@@ -11,6 +11,11 @@ import { eventually } from '#support/eventually.ts'
 
 const FLOOD_MS = 20_000
 const MOVE_INTERVAL_MS = 1_000
+/**
+ * On a busy machine, a flood also saturates the server's CPU. The server then rejects spectators on purpose, with one
+ * of these limits (MATCH-783, LOAD-1742).
+ */
+const SATURATION_LIMITS = ['request_queue', 'newcomers']
 
 let keyspace: TestKeyspace
 let region: DistantRegion
@@ -78,12 +83,11 @@ for (const flood of FLOODS)
     await eventually('the watcher gets every score', () => seen.size === 20)
     reopenMatches(watcher, [honest.matchId])
     await eventually('the watcher gets the match', () => hasMatch)
-    // On a busy machine, the flood also saturates the server's CPU. It then rejects spectators on purpose (LOAD-1742).
     const spectate = () =>
       callApi(server, `GET /game/matches/${honest.matchId}/public`, undefined, honest.token)
     await eventually('a spectator gets the match, unless the server is saturated', async () => {
       const { status, body } = await spectate()
-      return status === 200 || body.limit === 'newcomers'
+      return status === 200 || SATURATION_LIMITS.includes(body.limit)
     })
     stop.abort()
     await eventually('a spectator gets the match', async () => (await spectate()).status === 200)
