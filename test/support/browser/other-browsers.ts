@@ -48,7 +48,9 @@ export async function openFirefox(cleanup: AsyncDisposableStack, folder: string)
 /** Starts WebKitGTK on a virtual display, and drives it with classic WebDriver. */
 export async function openWebKit(cleanup: AsyncDisposableStack): Promise<Tab> {
   const port = await freePorts(1)
-  await launch(cleanup, 'xvfb-run', ['--auto-servernum', 'WebKitWebDriver', `--port=${port}`])
+  // The virtual display has no GPU. WebKit would paint on an emulated one, in a thread that can crash the page.
+  const env = { WEBKIT_SKIA_ENABLE_CPU_RENDERING: '1' }
+  await launch(cleanup, 'xvfb-run', ['--auto-servernum', 'WebKitWebDriver', `--port=${port}`], env)
 
   async function post(path: string, body: object) {
     const response = await fetch(`http://127.0.0.1:${port}${path}`, {
@@ -69,8 +71,13 @@ export async function openWebKit(cleanup: AsyncDisposableStack): Promise<Tab> {
 }
 
 /** Starts a process group, so that the cleanup also ends the program's children. */
-async function launch(cleanup: AsyncDisposableStack, program: string, args: string[]): Promise<void> {
-  const child = spawn(program, args, { stdio: 'ignore', detached: true })
+async function launch(
+  cleanup: AsyncDisposableStack,
+  program: string,
+  args: string[],
+  env?: NodeJS.ProcessEnv,
+): Promise<void> {
+  const child = spawn(program, args, { stdio: 'ignore', detached: true, env: { ...process.env, ...env } })
   await once(child, 'spawn')
   const exited = once(child, 'exit')
   cleanup.defer(async () => {
