@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { errorMessage } from '#src/base/errors.ts'
 
 const FIRST_POLL_MS = 5
 const MAX_POLL_MS = 100
@@ -26,5 +27,8 @@ export async function eventually<T>(what: string, check: () => Result<T> | Promi
     await sleep(pollMs)
     pollMs = Math.min(pollMs * 1.5, MAX_POLL_MS)
   }
-  throw new Error(`${what}: not within ${TIMEOUT_MS} ms`, { cause })
+
+  // The test runner does not print an error's cause, so the message repeats it.
+  const lastError = cause === undefined ? '' : `. The last error was: ${errorMessage(cause)}`
+  throw new Error(`${what}: not within ${TIMEOUT_MS} ms${lastError}`, { cause })
 }
