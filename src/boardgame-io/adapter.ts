@@ -39,7 +39,9 @@ const CHAT_OVERHEAD_BYTES = 100
 /**
  * Suppose that a list could allow `endStage`. Bob could then leave a stage without making its move. The turn would
  * never end, and Ann would have nothing to play until her time ran out. With `endPhase`, he could end the game's last
- * phase, after which nobody has a move. The events below only lead to the next turn.
+ * phase, after which nobody has a move. The events below lead to the next turn, so some games can allow them anywhere.
+ * They are still unsafe while the players act at once. A game can keep such a step in `G`, where the adapter cannot
+ * detect it, so the guide warns of it instead.
  */
 const LISTABLE_EVENTS = ['endTurn', 'pass']
 
@@ -200,11 +202,13 @@ class Adapter<G> {
           'You cannot send that event. The "events" option of fromBoardgameIO decides which are allowed.',
       }
 
+    // The engine can change `ctx` in place, so an event's effect shows only against an earlier copy.
+    const before = 'event' in move ? serializePosition(state.position) : undefined
     const step = this.#engine.apply(state.position, playerID, move, random)
     if (typeof step === 'string') return { error: step }
     // boardgame.io ignores an `endTurn` before `minMoves`, but still raises the state's ID. A player could repeat that
     // event to make each of the opponent's moves stale.
-    if ('event' in move && isSamePosition(state.position, step.position))
+    if ('event' in move && serializePosition(step.position) === before)
       return { error: 'That event has no effect now.' }
     return this.#advance(state, playerID, step, nowMs)
   }
@@ -424,8 +428,8 @@ function checkListedEvents(events: readonly string[]): void {
       )
 }
 
-function isSamePosition(first: StoredPosition<unknown>, second: StoredPosition<unknown>): boolean {
-  return JSON.stringify([first.G, first.ctx]) === JSON.stringify([second.G, second.ctx])
+function serializePosition({ G, ctx }: StoredPosition<unknown>): string {
+  return JSON.stringify([G, ctx])
 }
 
 /** Returns the running clocks of the seats that players hold. A bot's clock sets no timer, and is not shown. */

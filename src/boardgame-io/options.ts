@@ -14,8 +14,9 @@ export interface PlayerContext<G = unknown> {
 export interface BoardgameOptions<G = unknown> {
   /**
    * The events that a board may send. A list can contain only `endTurn` and `pass`, which only the current player can
-   * send. They cannot have arguments, because `endTurn({ next })` would let a player take another turn. To allow
-   * anything else, pass a function that checks the player, their stage or phase, and the arguments.
+   * send. They cannot have arguments, because `endTurn({ next })` would let a player take another turn.
+   * List an event only if the board offers it in every phase and stage, and the players never act at once.
+   * Otherwise, pass a function that checks the player, their stage or phase, and the arguments.
    * A move can always call any event, and a board can never send one that the game's own `events` turns off.
    */
   readonly events?:
@@ -27,6 +28,7 @@ export interface BoardgameOptions<G = unknown> {
   /**
    * Turns on `sendChatMessage` and `chatMessages`. With `true`, a message must be a string. To allow other payloads,
    * pass a function that checks every field that your board reads, because a player can send anything.
+   * These messages are moves. The queue's `chat` setting is a different feature, which this option does not need.
    */
   readonly chat?: boolean | ((payload: unknown) => boolean) | undefined
   /**

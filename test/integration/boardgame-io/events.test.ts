@@ -1,4 +1,5 @@
 // Bob sends every event that he is allowed to, at every point of random games. Ann plays whenever she can.
+// Each turn of these games starts afresh. A listed event is not safe in a game that remembers a bid across turns.
 import { describe, expect, it } from '@jest/globals'
 import {
   type Action,
@@ -180,11 +181,11 @@ describe.each(VERSIONS)('boardgame.io $name', (version) => {
     }
   }
 
-  it('[BGIO-3171] no event that a list can contain makes an honest player forfeit', () => {
+  it('[BGIO-3171] if every turn starts afresh, no listed event makes an honest player forfeit', () => {
     playRandomGames({ turnSeconds: 60, events: EVENTS.filter(canList) })
   })
 
-  it("[BGIO-3171] no event that the guide's function allows makes an honest player forfeit", () => {
+  it("[BGIO-3171] if every turn starts afresh, the guide's function lets no event make an honest player forfeit", () => {
     playRandomGames(optionsFromGuide())
   })
 
@@ -207,6 +208,17 @@ describe.each(VERSIONS)('boardgame.io $name', (version) => {
 
     expect(() => match.move('ann', { event: 'endTurn' })).toThrow('That event has no effect now.')
     match.move('bob', { move: 'defend', stateID })
+  })
+
+  it("[BGIO-3173] a setStage before the stage's minMoves takes effect", () => {
+    const turn = {
+      activePlayers: { currentPlayer: 'choose', minMoves: 1, maxMoves: 1 },
+      stages: { choose: { moves: { build() {} } }, trade: { moves: { trade() {} } } },
+    }
+    const match = starterFor(version)({ turn }, { events: (_context, event) => event === 'setStage' })
+
+    match.move('ann', { event: 'setStage', args: ['trade'] })
+    expect(match.view('ann').ctx.activePlayers).toEqual({ 0: 'trade' })
   })
 
   it.each(['endStage', 'endPhase'])('an unchecked %s makes an honest player forfeit', (unchecked) => {
