@@ -48,6 +48,7 @@ async function startMatch(queue: Partial<Queue> = {}) {
     bob,
     cpu,
     bug,
+    match,
     move,
     /** Reads the store itself, which fires no timer. */
     row: async () =>
@@ -119,6 +120,22 @@ describe('a match whose rules fail', () => {
     expect(await row()).toMatchObject(RUNNING)
     await advance(2 * MINUTE_MS)
     expect(await row()).toMatchObject({ endReason: 'rules_failed' })
+  })
+
+  it('[MATCH-3421] is freed after its end by a server that its player has left, and that gets no row', async () => {
+    const { advance, deploy, match, main, regional, context, faults, ann, bob } = await startMatch()
+    deploy()
+    await advance(MINUTE_MS)
+    for (const socket of [ann, bob]) socket.close()
+    await advance(MINUTE_MS)
+    const isInMemory = () => regional.matches.localMatches.isKnownMember(match.matchId, 'bob')
+    expect(isInMemory()).toBe(true)
+
+    // A large row is not sent either.
+    faults.dropsEvents = true
+    await main.appDeps.matches.end(match.matchId, { kind: 'operator' }, 'null', context())
+    await advance(15_000)
+    expect(isInMemory()).toBe(false)
   })
 
   it('[MATCH-226] ends after 15 minutes if the timer fails only when it is late', async () => {
