@@ -1,9 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { CHAT_DROP_REASONS } from '../../src/backend/chat/ports.ts'
 import type { GamemeshError } from '../../src/client/index.ts'
 import { measureStatements } from '../../test/support/load/deployment.ts'
 import { Pacer } from '../../test/support/load/pacer.ts'
+import { sumMetric } from '../../test/support/load/server-cluster.ts'
 import { atLeast, atMost, type Check, report } from '../load/scenario.ts'
-import { startArena, waitUntil } from '../load/timed-play/arena.ts'
+import { type Arena, startArena, waitUntil } from '../load/timed-play/arena.ts'
 import { summarize } from '../load/timed-play/experience.ts'
 import { sum } from '../statistics.ts'
 
@@ -37,6 +39,7 @@ export async function* measureCosts(
       failures[limit ?? code] = (failures[limit ?? code] ?? 0) + 1
     })
   })
+  const countMissingCopies = () => 2 * (messages.sent - messages.failed) - messages.received
   await sleep(seconds * 1_000)
 
   // Cold servers can be overloaded, and then shed chat, so the targets apply from here on.
@@ -44,6 +47,8 @@ export async function* measureCosts(
   await sleep(DRAIN_MS)
   yield report('Messages sent during the warm-up', messages.sent)
   yield report('Messages that failed during the warm-up', messages.failed)
+  yield report('Copies of accepted messages that were lost during the warm-up', countMissingCopies())
+  yield* reportDrops(arena, 'during the warm-up')
   Object.assign(messages, { sent: 0, failed: 0, received: 0 })
 
   const periodSeconds = (2 * seconds) / PERIODS_HAVE_CHAT.length
@@ -61,7 +66,7 @@ export async function* measureCosts(
   }
 
   const periods = await Array.fromAsync(PERIODS_HAVE_CHAT, measurePeriod)
-  await waitUntil(() => messages.received >= 2 * (messages.sent - messages.failed))
+  await waitUntil(() => countMissingCopies() <= 0)
   const experience = summarize(await arena.finish())
 
   function rate(key: 'statements' | 'sent' | 'cpuMicros', hasChat: boolean): number {
@@ -74,10 +79,25 @@ export async function* measureCosts(
   yield report('Messages sent', messages.sent)
   yield atMost('Messages that failed', messages.failed, 0)
   yield atLeast('Messages received, by the sender and the opponent', messages.received, 2 * messages.sent)
+  yield* reportDrops(arena, 'including the warm-up')
   yield report('CPU time per message', microsPerMessage, ' µs')
   yield report("The servers' share of a core without chat", rate('cpuMicros', false) / 10_000, '%')
   yield report('Statements per second without chat', rate('statements', false))
   yield report('Statements per second with chat', rate('statements', true))
   yield atMost('Ratio of the two', rate('statements', true) / rate('statements', false), MAX_STATEMENT_RATIO)
   yield atMost('Matches that lost a turn', experience.matchesWithLostTurn, 0)
+}
+
+/** Reports the copies that the servers have counted as dropped so far, and then each reason that has occurred. */
+async function* reportDrops({ servers }: Arena, period: string): AsyncGenerator<Check> {
+  const countDrops = async (reason: string) => {
+    const series = new RegExp(`^gamemesh_chat_dropped_total.*reason="${reason}`)
+    return sum(await Promise.all(servers.map((server) => sumMetric(server, series))))
+  }
+
+  yield report(`Copies that the servers dropped, ${period}`, await countDrops(''))
+  for (const reason of CHAT_DROP_REASONS) {
+    const copies = await countDrops(reason)
+    if (copies > 0) yield report(`Of those, ${reason}`, copies)
+  }
 }

@@ -307,7 +307,7 @@ export function limitNames(): string {
     '## Limit names',
     'If a limit causes a 429 or 503, the error has its name in `limit`. If it closes a WebSocket with 4429, the reason starts with the name. The metric `gamemesh_limit_rejections_total` counts each name, and the server logs each one at most once a minute.',
     '```json\n{"status": 429, "code": "rate_limited", "limit": "player_moves", "detail": "A player can send at most 5 moves per second, including illegal ones."}\n```',
-    'The clients wait and retry, so a few rejections do no harm. Unless a row says otherwise, the code is [`rate_limited`](errors.md#rate_limited) for 429, and [`overloaded`](errors.md#overloaded) for 503. Newer servers may add names. An error without a name has another cause, such as an outage or a timeout.',
+    'The clients wait and retry, so a few rejections do no harm. Unless a row says otherwise, the code is [`rate_limited`](errors.md#rate_limited) for 429, and [`overloaded`](errors.md#overloaded) for 503. A name never changes its meaning, but a later version may add names, or stop using one. An error without a name has another cause, such as an outage or a timeout.',
     "A request pays its units, waits for the event loop, pays its bytes, and then waits for its window and for the store. The first limit that it exceeds rejects it, and a player's own limit comes before that of their address. Each server counts separately, except for the limits that are stored in a match or a ticket. If the regions reject a forwarded start, the main server's `no_region` has the name of a region's limit, and both servers count it.",
     ...OWNERS.map(({ owner, title, introduction }) =>
       blocks(

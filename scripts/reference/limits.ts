@@ -42,6 +42,7 @@ import {
   CACHE_MS as PAGE_CACHE_MS,
   QUERY_SLOTS,
 } from '../../src/backend/matchmaking/lobby-list/lobby-list.ts'
+import { MAX_BATCH_BYTES, MAX_WAITING_BATCHES } from '../../src/backend/chat/chat-outbox.ts'
 import { CHAT_AFTER_END_MS } from '../../src/backend/chat/conversation.ts'
 import { MAX_SPECTATED_MATCHES } from '../../src/backend/matches/spectators/spectator-cache.ts'
 import { DELIVERY_TIMEOUT_MS, GIVE_UP_AFTER_MS } from '../../src/backend/matches/webhooks/retries.ts'
@@ -240,6 +241,8 @@ const SUBJECTS: readonly Subject[] = [
   },
   {
     title: 'Chat',
+    introduction:
+      'A server can drop a message that it has accepted. [`gamemesh_chat_dropped_total`](../operate/troubleshooting.md#players-miss-chat-messages) counts those drops.',
     rows: [
       ['Length of a message', `${MAX_CHAT_LENGTH} characters`, problem('invalid_request')],
       ['Messages from one player', rate(rates.CHAT.player), problem('rate_limited')],
@@ -248,6 +251,11 @@ const SUBJECTS: readonly Subject[] = [
         'Chat that a socket has not read yet',
         `About ${bytes(MAX_UNCONFIRMED_CHAT_BYTES)}`,
         'The socket misses further messages until it has caught up.',
+      ],
+      [
+        'All chat from one server to another server',
+        `One batch of about ${bytes(MAX_BATCH_BYTES)} per round trip, with ${count(MAX_WAITING_BATCHES)} more waiting`,
+        'Further messages are dropped, whichever match they belong to. At a round trip of 200 ms, 60 guests who sent long messages made two unrelated players lose 14 of 20 messages.',
       ],
     ],
   },

@@ -24,7 +24,8 @@ import { type ProblemCode, RequestRejectedError } from '../../platform/http/prob
 
 /**
  * Each limit has one owner, whose own traffic is what uses it up. For a guest, the owner of `transfer_window` is
- * the address instead. Clients and dashboards rely on these names, so never remove or rename one.
+ * the address instead. Clients and dashboards rely on these names, so a name never changes its meaning. A later version
+ * may stop using a name, but must not reuse it for another limit.
  */
 export const LIMIT_OWNERS = {
   player_requests: 'player',

@@ -1,18 +1,21 @@
 import { runGuarded, type Runtime } from '../../base/runtime-port.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
+import type { ChatMetrics } from './ports.ts'
 
 /** Just under the maximum size of a mesh message. */
-const MAX_BATCH_BYTES = 32_000
-const MAX_WAITING_BATCHES = 8
+export const MAX_BATCH_BYTES = 32_000
+export const MAX_WAITING_BATCHES = 8
 
 export interface ChatOutboxDeps {
   readonly discovery: Pick<ServerDiscovery, 'send'>
+  readonly metrics?: ChatMetrics | undefined
   readonly runtime: Runtime
 }
 
 interface Batch {
   readonly deliveries: string[]
   bytes: number
+  recipients: number
 }
 
 /**
@@ -29,24 +32,31 @@ export class ChatOutbox {
   }
 
   /** Drops the delivery if too much is waiting for the peer. */
-  add(peerName: string, json: string): void {
+  add(peerName: string, json: string, recipients: number): void {
+    const { metrics, runtime } = this.#deps
     const bytes = Buffer.byteLength(json) + ','.length
+    const newBatch = { deliveries: [json], bytes, recipients }
     const batches = this.#waiting.get(peerName)
-    if (!batches)
-      return runGuarded(this.#deps.runtime, () => this.#sendAll(peerName, [{ deliveries: [json], bytes }]))
+    if (!batches) return runGuarded(runtime, () => this.#sendAll(peerName, [newBatch]))
 
     const last = batches.at(-1)
     if (last && last.bytes + bytes <= MAX_BATCH_BYTES) {
       last.deliveries.push(json)
       last.bytes += bytes
-    } else if (batches.length < MAX_WAITING_BATCHES) batches.push({ deliveries: [json], bytes })
+      last.recipients += recipients
+    } else if (batches.length < MAX_WAITING_BATCHES) batches.push(newBatch)
+    else metrics?.chatDropped('outbox_full', recipients)
   }
 
   async #sendAll(peerName: string, batches: Batch[]): Promise<void> {
+    const { discovery, metrics } = this.#deps
     this.#waiting.set(peerName, batches)
     try {
-      for (let batch = batches.shift(); batch; batch = batches.shift())
-        await this.#deps.discovery.send(peerName, 'chat', `{"deliveries":[${batch.deliveries.join()}]}`)
+      for (let batch = batches.shift(); batch; batch = batches.shift()) {
+        const json = `{"deliveries":[${batch.deliveries.join()}]}`
+        const isAcknowledged = await discovery.send(peerName, 'chat', json)
+        if (!isAcknowledged) metrics?.chatDropped('unacknowledged', batch.recipients)
+      }
     } finally {
       this.#waiting.delete(peerName)
     }

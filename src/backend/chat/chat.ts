@@ -88,7 +88,7 @@ export class Chat {
     const byPeer = Map.groupBy(members, ({ server }) => server && discovery.peerName(server))
     for (const [peerName, group] of byPeer) {
       const delivery = { matchId, userId: message.userId, text, to: group.map(({ userId }) => userId) }
-      if (peerName) this.#outbox.add(peerName, JSON.stringify(delivery))
+      if (peerName) this.#outbox.add(peerName, JSON.stringify(delivery), group.length)
       else this.#deliver(delivery)
     }
   }
@@ -97,16 +97,26 @@ export class Chat {
   receive(json: string): void {
     const { loadShedder, runtime } = this.#deps
     const deliver = () => this.#deliverBatch(json)
-    runGuarded(runtime, () => loadShedder.admitWhenIdle().then(deliver, () => {}))
+    const drop = () => this.#dropBatch(json)
+    runGuarded(runtime, () => loadShedder.admitWhenIdle().then(deliver, drop))
   }
 
   #deliverBatch(json: string): void {
-    const { reportDiscard } = this.#deps
-    const batch = readValue(batchSchema, tryParseJson(json), 'chat_message', reportDiscard)
-    const deliveries = readEntries(deliverySchema, batch?.deliveries ?? [], 'chat_message', reportDiscard)
-    for (const delivery of deliveries)
+    for (const delivery of this.#readBatch(json)) {
       // Each server counts by itself, so guests who send through 100 servers could otherwise multiply the rate here.
       if (this.#conversationRates.tryCharge(delivery.matchId, delivery.to.length)) this.#deliver(delivery)
+      else this.#deps.metrics?.chatDropped('match_chat', delivery.to.length)
+    }
+  }
+
+  #dropBatch(json: string): void {
+    for (const { to } of this.#readBatch(json)) this.#deps.metrics?.chatDropped('overloaded', to.length)
+  }
+
+  #readBatch(json: string): Delivery[] {
+    const { reportDiscard } = this.#deps
+    const batch = readValue(batchSchema, tryParseJson(json), 'chat_message', reportDiscard)
+    return readEntries(deliverySchema, batch?.deliveries ?? [], 'chat_message', reportDiscard)
   }
 
   /**
@@ -134,11 +144,14 @@ export class Chat {
   }
 
   #deliver({ matchId, userId, text, to }: Delivery): void {
+    const { tickets, metrics } = this.#deps
     const json = JSON.stringify({ type: 'chat', match_id: matchId, user_id: userId, text })
     for (const recipientId of to) {
-      const ticket = this.#deps.tickets.find(recipientId)
+      const ticket = tickets.find(recipientId)
       const state = ticket?.state
-      if (state && isInConversation(state, matchId)) ticket.sendChat(json)
+      if (!state || !ticket.hasFeed) metrics?.chatDropped('not_connected', 1)
+      else if (isInConversation(state, matchId) && !ticket.sendChat(json))
+        metrics?.chatDropped('slow_socket', 1)
     }
   }
 }

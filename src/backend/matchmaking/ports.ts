@@ -1,4 +1,5 @@
 import type { ByteBudget } from '../../base/byte-budget.ts'
+import type { ChatMetrics } from '../chat/ports.ts'
 import type { EndReason } from '../matches/match.ts'
 import type { MatchFeed, MatchMetrics } from '../matches/ports.ts'
 import type { ClosedStatus, Ticket, TicketState } from './ticket.ts'
@@ -17,8 +18,8 @@ export interface TicketFeed extends MatchFeed {
   openFreeBudget(): ByteBudget | undefined
   /** Sends only what the socket does not have yet. */
   sendTicket(state: TicketState): void
-  /** Drops the message if the socket is slow. */
-  sendChat(message: string): void
+  /** Drops the message and returns false if the socket is slow. */
+  sendChat(message: string): boolean
 }
 
 export interface QueueSize {
@@ -26,7 +27,7 @@ export interface QueueSize {
   readonly oldestWaitMs: number
 }
 
-export interface MatchmakingMetrics extends MatchMetrics {
+export interface MatchmakingMetrics extends MatchMetrics, ChatMetrics {
   ticketChanged(queue: string, outcome: 'created' | ClosedStatus): void
   ticketMatched(queue: string, waitSeconds: number): void
   matchChanged(queue: string, event: 'proposed' | 'started' | 'voided'): void

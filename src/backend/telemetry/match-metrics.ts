@@ -1,4 +1,5 @@
 import type { createRegistry } from '../../platform/metrics-registry.ts'
+import { CHAT_DROP_REASONS } from '../chat/ports.ts'
 import { TASK_OUTCOMES } from '../matches/ports.ts'
 import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 
@@ -64,6 +65,11 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     'direction',
   )
   const rounds = queueCounter('matcher_rounds_total', 'Rounds that the matcher on this server completed.')
+  const droppedChat = counter(
+    'chat_dropped_total',
+    `Accepted chat messages that this server dropped, counted once for each recipient, by reason: ${CHAT_DROP_REASONS.join(', ')}.`,
+    'reason',
+  )
 
   // A stored row can name a queue that is not in this server's MATCH_QUEUES file. Such queues share the label
   // `(other)`.
@@ -99,6 +105,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
     taskStuck: (queue, outcome) => stuckTaskRuns.inc({ ...label(queue), outcome }),
     offersTransferred: (queue, direction) => offers.inc({ ...label(queue), direction }),
     roundCompleted: (queue) => rounds.inc(label(queue)),
+    chatDropped: (reason, copies) => droppedChat.inc({ reason }, copies),
     observe(names, size) {
       queues = names
       gauges('queue_size', 'Tickets that are waiting in the matcher of this server.', 'queue', () =>
@@ -115,6 +122,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
       )
       // Initialize each counter to 0. Otherwise, Prometheus's `rate` function would miss the first increment, and the
       // alert on that rate would not fire.
+      for (const reason of CHAT_DROP_REASONS) droppedChat.inc({ reason }, 0)
       for (const queue of names) {
         waits.zero({ queue })
         rounds.inc({ queue }, 0)

@@ -1,6 +1,7 @@
 import { describe, expect, it, jest } from '@jest/globals'
 import { CHAT_AFTER_END_MS } from '#src/backend/chat/conversation.ts'
 import type { Queue } from '#src/backend/matchmaking/queue.ts'
+import { createMetrics } from '#src/backend/telemetry/metrics.ts'
 import { createCluster } from '#support/backend/match-cluster.ts'
 import { directRules } from '#support/direct-rules.ts'
 import * as secretRules from '#support/secret-rules.ts'
@@ -11,7 +12,11 @@ const CONNECT_MS = 3_000
 
 /** Ann's socket is on the main server, and the others' sockets are on the regional server. */
 async function openLobby(userIds = ['ann', 'bob'], queue: Partial<Queue> = {}) {
-  const cluster = createCluster({ hasChat: true, teams: userIds.length, minPlayers: 2, ...queue })
+  const metrics = createMetrics('all')
+  const cluster = createCluster(
+    { hasChat: true, teams: userIds.length, minPlayers: 2, ...queue },
+    { main: metrics.matches, regional: { ...metrics.matches, observe() {}, observeDeadlines() {} } },
+  )
   const { main, regional, context, advance } = cluster
   const serverOf = (userId: string) => (userId === 'ann' ? main : regional)
   const sockets = new Map(
@@ -43,7 +48,14 @@ async function openLobby(userIds = ['ann', 'bob'], queue: Partial<Queue> = {}) {
     return cluster.matchOf(ticket.matchId ?? '')
   }
 
-  return { ...cluster, match, sockets, send, received, recipients, acceptRematch }
+  /** Returns the copies that both servers have dropped, by reason. */
+  async function drops(): Promise<Record<string, number>> {
+    const { text } = await metrics.text()
+    const series = text.matchAll(/^gamemesh_chat_dropped_total\{.*reason="(\w+)".* ([1-9]\d*)$/gm)
+    return Object.fromEntries(series.map(([, reason, copies]) => [reason, Number(copies)]))
+  }
+
+  return { ...cluster, match, sockets, send, received, recipients, acceptRematch, drops }
 }
 
 async function finishMatch(userIds?: string[]) {
@@ -213,18 +225,19 @@ describe('a message', () => {
     expect(read.mock.calls.map(([, , level]) => level)).toEqual(['local'])
   })
 
-  it('[CHAT-3274] counts once for each of 100 guests in a lobby, whichever servers they use', async () => {
+  it('[CHAT-3274] [CHAT-3420] counts once for each of 100 guests in a lobby, whichever servers they use', async () => {
     const guestIds = Array.from({ length: 99 }, (_, index) => `guest-${index}`)
-    const { match, main, regional, send, received, advance } = await openLobby(['ann', ...guestIds])
+    const { match, main, regional, send, received, drops, advance } = await openLobby(['ann', ...guestIds])
     const flood = (server: typeof main) =>
       Promise.allSettled(guestIds.map((id) => send(id, 'spam', match.matchId, server)))
 
     const results = await flood(regional)
     expect(results.filter(({ status }) => status === 'fulfilled')).toHaveLength(20)
     expect(results.at(-1)).toMatchObject({ reason: { code: 'rate_limited', limit: 'match_chat' } })
-    await flood(main)
+    const acceptedByMain = (await flood(main)).filter(({ status }) => status === 'fulfilled')
     await advance(0)
     expect(received('guest-0')).toHaveLength(20)
+    expect(await drops()).toEqual({ match_chat: acceptedByMain.length * guestIds.length })
 
     await advance(1_000)
     await flood(regional)
@@ -236,5 +249,53 @@ describe('a message', () => {
     faults.admitWhenIdle = () => Promise.reject(new Error('shed'))
     expect(await recipients('ann')).toEqual(['ann'])
     expect(errors).toEqual([])
+  })
+})
+
+describe('the count of dropped chat', () => {
+  const THREE = ['ann', 'bob', 'cy']
+
+  it('[CHAT-3420] omits delivered messages, and players who have moved on', async () => {
+    const { put, recipients, drops, advance } = await finishMatch(THREE)
+    await put('bob')
+    await advance(0)
+
+    expect(await recipients('ann')).toEqual(['ann', 'cy'])
+    expect(await drops()).toEqual({})
+  })
+
+  it('[CHAT-3420] has each recipient on a server that does not respond', async () => {
+    const { faults, recipients, drops, advance } = await openLobby(THREE)
+    faults.dropsEvents = true
+
+    expect(await recipients('ann')).toEqual(['ann'])
+    await advance(10_000)
+    expect(await drops()).toEqual({ unacknowledged: 2 })
+  })
+
+  it('[CHAT-3420] has each recipient on an overloaded server', async () => {
+    const { faults, recipients, drops } = await openLobby(THREE)
+    faults.admitWhenIdle = () => Promise.reject(new Error('shed'))
+
+    expect(await recipients('ann')).toEqual(['ann'])
+    expect(await drops()).toEqual({ overloaded: 2 })
+  })
+
+  it('[CHAT-3420] has a recipient whose socket is slow', async () => {
+    const { sockets, recipients, drops } = await openLobby(THREE)
+    sockets.get('bob')?.stall()
+
+    expect(await recipients('ann')).toEqual(['ann', 'cy'])
+    expect(await drops()).toEqual({ slow_socket: 1 })
+  })
+
+  it('[CHAT-3420] has a recipient who has changed servers since the end', async () => {
+    const { sockets, connectToMain, recipients, drops, advance } = await finishMatch(THREE)
+    sockets.get('bob')?.close()
+    sockets.set('bob', connectToMain('bob'))
+    await advance(CONNECT_MS)
+
+    expect(await recipients('ann')).toEqual(['ann', 'cy'])
+    expect(await drops()).toEqual({ not_connected: 1 })
   })
 })
