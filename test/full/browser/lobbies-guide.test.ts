@@ -1,10 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { globSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { runInNewContext } from 'node:vm'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
 import createError from 'http-errors'
 import type { Browser, Page } from 'playwright-core'
+import { REMATCH_WAIT_MS } from '#src/backend/matches/lobbies/rematch.ts'
 import { openBrowser } from '#support/browser/browser.ts'
 import { PHONE } from '#support/browser/cards-table.ts'
 import { requireTwoPlayers, shell } from '#support/browser/generated-game.ts'
@@ -21,6 +23,14 @@ import { followLobbiesGuide } from '#support/guide-project.ts'
 import { readProjectFile, ROOT } from '#support/project-files.ts'
 
 const GUIDE = 'docs/build/lobbies.md'
+/** The first move wins, and the match continues if a player leaves. The view fits the guide's table. */
+const RULES_FOR_THREE = `
+export function reduce(state, { type, userId }, { players }) {
+  if (type === 'move') return { state, result: { winner: userId } }
+  return { state: {}, turn: players.map((player) => player.userId) }
+}
+export const view = () => ({ mySeat: 0, playableColumns: [0], board: [[null]] })
+`
 
 const cleanup = new AsyncDisposableStack()
 const pageErrors: string[] = []
@@ -28,9 +38,9 @@ let folder: string
 let browser: Browser
 let servers: Record<'eu' | 'us', InProcessServer>
 
-function createCluster(): InProcessCluster {
+function createCluster(queues = 'queues.json'): InProcessCluster {
   return new InProcessCluster({
-    MATCH_QUEUES: join(folder, 'queues.json'),
+    MATCH_QUEUES: join(folder, queues),
     GAME_DIR: join(folder, 'dist'),
     PLAYER_KEY: randomUUID(),
     GUESTS: 'true',
@@ -270,7 +280,8 @@ it('[DOC-3332] a message that fails stays in the input field', async () => {
   const [ann, bob] = await meet()
   await bob.route('**/chat', (route) => route.abort(), { times: 1 })
   await say(bob, 'Hello')
-  await bob.getByRole('alert').filter({ hasText: /./ }).waitFor()
+  await sees(bob, 'Your message may not have arrived.')
+  await takeScreenshots([bob], 'room-failed-message')
   expect(await input(bob).inputValue()).toBe('Hello')
 
   await click(bob, 'Send')
@@ -291,6 +302,74 @@ it('[DOC-3332] a long name or message does not move the buttons', async () => {
   expect(await bob.evaluate('document.documentElement.scrollWidth')).toBe(bob.viewportSize()?.width)
   expect(await bob.getByRole('log').evaluate((log) => log.scrollWidth - log.clientWidth)).toBe(0)
 })
+
+it('[DOC-3422] a player who leaves a duel returns to the menu, and the opponent wins', async () => {
+  const [ann, bob] = await meet()
+  await click(ann, 'Start')
+  await sees(bob, 'turn')
+  await click(bob, 'Leave')
+
+  await sees(ann, 'You win!')
+  await sees(bob, 'Host an open game')
+  expect(await bob.getByText(/Rematch|Send|Nobody wins/).count()).toBe(0)
+})
+
+it.each(['leaves the match', 'closes the page'])(
+  '[DOC-3422] three friends meet with a code, one %s, and the others play a rematch',
+  async (action) => {
+    const duel = { teams: 3, team_size: 1, min_players: 2, chat: true, rules: './rules-for-three.js' }
+    writeFileSync(join(folder, 'rules-for-three.js'), RULES_FOR_THREE)
+    writeFileSync(join(folder, 'queues-for-three.json'), JSON.stringify({ duel }))
+    await using cluster = createCluster('queues-for-three.json')
+    const { url } = await cluster.addServer()
+    async function open(name: string): Promise<Page> {
+      const page = await browser.newPage(PHONE)
+      await page.goto(`${url}/?name=${name}`)
+      return page
+    }
+    async function joinWith(page: Page, code: string): Promise<void> {
+      await page.getByLabel('Invite code').fill(code)
+      await click(page, 'Join with code')
+    }
+    const step = (name: string) => `three-${action.split(' ')[0]}-${name}`
+
+    const [ann, bob, cy] = [await open('Ann'), await open('Bob'), await open('Cy')]
+    await click(ann, 'Invite friends')
+    const code = await ann.locator('code').innerText()
+    await joinWith(bob, 'a typo')
+    await sees(bob, 'No lobby')
+    await takeScreenshots([ann, bob], step('invite'))
+    expect(await joinButtons(bob).count()).toBe(0)
+    for (const page of [bob, cy]) await joinWith(page, ` ${code.toLowerCase()}`)
+    await waitForPlayers(ann, 3)
+    await click(ann, 'Start')
+    await sees(cy, 'Your turn')
+
+    if (action === 'leaves the match') {
+      await click(cy, 'Leave')
+      await sees(cy, 'Host an open game')
+      expect(await cy.getByText(/Rematch|Send|Nobody wins/).count()).toBe(0)
+      await waitForPlayers(ann, 2)
+      await takeScreenshots([ann, cy], step('left'))
+    }
+    await cy.close()
+    await click(ann, 'Column 1')
+    await click(ann, 'Rematch')
+    await sees(bob, 'Ann wants a rematch.')
+    await click(bob, 'Rematch')
+
+    if (action === 'closes the page') {
+      await waitForPlayers(ann, 2)
+      await takeScreenshots([ann, bob], step('waiting'))
+      await sleep(REMATCH_WAIT_MS)
+      await click(ann, 'Start without the others')
+    }
+    for (const page of [ann, bob]) await sees(page, 'Your turn')
+    await tell(bob, 'Just us', ann)
+    await takeScreenshots([ann, bob], step('rematch'))
+    for (const page of [ann, bob]) await page.close()
+  },
+)
 
 it('[DOC-3333] the page passes the type check', async () => {
   // `dist` has declarations only after `npm run build`, so the types come from the sources.
