@@ -254,7 +254,7 @@ const SUBJECTS: readonly Subject[] = [
       ],
       [
         'All chat from one server to another server',
-        `One batch of about ${bytes(MAX_BATCH_BYTES)} per round trip, with ${count(MAX_WAITING_BATCHES)} more waiting`,
+        `One batch of about ${bytes(MAX_BATCH_BYTES)} per round trip. Up to ${count(MAX_WAITING_BATCHES)} more batches can wait.`,
         'Further messages are dropped, whichever match they belong to. At a round trip of 200 ms, 60 guests who sent long messages made two unrelated players lose 14 of 20 messages.',
       ],
     ],

@@ -39,9 +39,8 @@ const CHAT_OVERHEAD_BYTES = 100
 /**
  * Suppose that a list could allow `endStage`. Bob could then leave a stage without making its move. The turn would
  * never end, and Ann would have nothing to play until her time ran out. With `endPhase`, he could end the game's last
- * phase, after which nobody has a move. The events below lead to the next turn, so some games can allow them anywhere.
- * They are still unsafe while the players act at once. A game can keep such a step in `G`, where the adapter cannot
- * detect it, so the guide warns of it instead.
+ * phase, after which nobody has a move. `endTurn` and `pass` are safe in many games, but not while the players act at
+ * once, as in a bid. The adapter cannot detect a bid that the game tracks in `G`, so the guide warns of that instead.
  */
 const LISTABLE_EVENTS = ['endTurn', 'pass']
 
@@ -202,7 +201,7 @@ class Adapter<G> {
           'You cannot send that event. The "events" option of fromBoardgameIO decides which are allowed.',
       }
 
-    // The engine can change `ctx` in place, so an event's effect shows only against an earlier copy.
+    // The engine can change `ctx` in place, so serialize the position before the event is applied.
     const before = 'event' in move ? serializePosition(state.position) : undefined
     const step = this.#engine.apply(state.position, playerID, move, random)
     if (typeof step === 'string') return { error: step }

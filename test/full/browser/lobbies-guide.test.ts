@@ -289,6 +289,14 @@ it('[DOC-3332] a message that fails stays in the input field', async () => {
   expect(await input(bob).inputValue()).toBe('')
 })
 
+it('[DOC-3332] a player who writes too quickly reads a sentence for players', async () => {
+  const [, bob] = await meet()
+  const problem = { code: 'rate_limited', limit: 'player_chat', detail: 'a message for developers' }
+  await bob.route('**/chat', (route) => route.fulfill({ status: 429, json: problem }))
+  await say(bob, 'Hello')
+  await sees(bob, 'There are too many messages.')
+})
+
 it('[DOC-3332] a long name or message does not move the buttons', async () => {
   const [ann, bob] = await meet('W'.repeat(200))
   const sendButton = bob.getByRole('button', { name: 'Send' })
@@ -312,6 +320,27 @@ it('[DOC-3422] a player who leaves a duel returns to the menu, and the opponent 
   await sees(ann, 'You win!')
   await sees(bob, 'Host an open game')
   expect(await bob.getByText(/Rematch|Send|Nobody wins/).count()).toBe(0)
+})
+
+it("[DOC-3422] a player whom the rules reject reads the rules' message", async () => {
+  const duel = { teams: 3, team_size: 1, min_players: 1, rules: './full-table.js' }
+  const rules = `
+    export const reduce = (state, { type }) =>
+      type === 'join' ? { error: 'Wait for the next hand.' } : { state: {}, backfill: true }
+    export const view = () => ({ mySeat: 0, playableColumns: [], board: [] })`
+  writeFileSync(join(folder, 'full-table.js'), rules)
+  writeFileSync(join(folder, 'full-table.json'), JSON.stringify({ duel }))
+  await using cluster = createCluster('full-table.json')
+  const { url } = await cluster.addServer()
+  const [ann, bob] = [await browser.newPage(), await browser.newPage()]
+  for (const page of [ann, bob]) await page.goto(url)
+
+  await click(ann, 'Host an open game')
+  await click(ann, 'Start')
+  await sees(ann, 'You play')
+  await click(bob, 'Join')
+  await sees(bob, 'Wait for the next hand.')
+  for (const page of [ann, bob]) await page.close()
 })
 
 it.each(['leaves the match', 'closes the page'])(

@@ -1,5 +1,5 @@
 // Bob sends every event that he is allowed to, at every point of random games. Ann plays whenever she can.
-// Each turn of these games starts afresh. A listed event is not safe in a game that remembers a bid across turns.
+// In these games, no turn depends on an earlier one. A listed event is not safe if a bid outlasts its turn.
 import { describe, expect, it } from '@jest/globals'
 import {
   type Action,
@@ -181,11 +181,11 @@ describe.each(VERSIONS)('boardgame.io $name', (version) => {
     }
   }
 
-  it('[BGIO-3171] if every turn starts afresh, no listed event makes an honest player forfeit', () => {
+  it('[BGIO-3171] if no turn depends on an earlier one, no listed event makes an honest player forfeit', () => {
     playRandomGames({ turnSeconds: 60, events: EVENTS.filter(canList) })
   })
 
-  it("[BGIO-3171] if every turn starts afresh, the guide's function lets no event make an honest player forfeit", () => {
+  it("[BGIO-3171] if no turn depends on an earlier one, the guide's function lets no event make an honest player forfeit", () => {
     playRandomGames(optionsFromGuide())
   })
 

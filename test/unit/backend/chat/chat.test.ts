@@ -264,7 +264,7 @@ describe('the count of dropped chat', () => {
     expect(await drops()).toEqual({})
   })
 
-  it('[CHAT-3420] has each recipient on a server that does not respond', async () => {
+  it('[CHAT-3420] includes each recipient on a server that does not respond', async () => {
     const { faults, recipients, drops, advance } = await openLobby(THREE)
     faults.dropsEvents = true
 
@@ -273,7 +273,7 @@ describe('the count of dropped chat', () => {
     expect(await drops()).toEqual({ unacknowledged: 2 })
   })
 
-  it('[CHAT-3420] has each recipient on an overloaded server', async () => {
+  it('[CHAT-3420] includes each recipient on an overloaded server', async () => {
     const { faults, recipients, drops } = await openLobby(THREE)
     faults.admitWhenIdle = () => Promise.reject(new Error('shed'))
 
@@ -281,15 +281,34 @@ describe('the count of dropped chat', () => {
     expect(await drops()).toEqual({ overloaded: 2 })
   })
 
-  it('[CHAT-3420] has a recipient whose socket is slow', async () => {
-    const { sockets, recipients, drops } = await openLobby(THREE)
+  it('[CHAT-3420] includes a recipient who has two sockets, of which one is slow', async () => {
+    const { sockets, connect, recipients, drops } = await openLobby(THREE)
     sockets.get('bob')?.stall()
+    connect('bob')
 
     expect(await recipients('ann')).toEqual(['ann', 'cy'])
     expect(await drops()).toEqual({ slow_socket: 1 })
   })
 
-  it('[CHAT-3420] has a recipient who has changed servers since the end', async () => {
+  it("[CHAT-3420] includes what does not fit in a socket's window", async () => {
+    const { sockets, send, received, drops, advance } = await openLobby()
+    sockets.get('bob')?.drop()
+    for (let count = 0; count < 20; count++) await send('ann', '😀'.repeat(500))
+    await advance(0)
+
+    expect(await drops()).toEqual({ slow_socket: 20 - received('bob').length })
+  })
+
+  it('[CHAT-3420] includes a recipient who only polls their ticket', async () => {
+    const { sockets, get, recipients, drops } = await openLobby()
+    sockets.get('bob')?.close()
+    await get('bob')
+
+    expect(await recipients('ann')).toEqual(['ann'])
+    expect(await drops()).toEqual({ not_connected: 1 })
+  })
+
+  it('[CHAT-3420] includes a recipient who has changed servers since the end', async () => {
     const { sockets, connectToMain, recipients, drops, advance } = await finishMatch(THREE)
     sockets.get('bob')?.close()
     sockets.set('bob', connectToMain('bob'))
