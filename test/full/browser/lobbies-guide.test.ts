@@ -289,12 +289,17 @@ it('[DOC-3332] a message that fails stays in the input field', async () => {
   expect(await input(bob).inputValue()).toBe('')
 })
 
-it('[DOC-3332] a player who writes too quickly reads a sentence for players', async () => {
-  const [, bob] = await meet()
-  const problem = { code: 'rate_limited', limit: 'player_chat', detail: 'a message for developers' }
-  await bob.route('**/chat', (route) => route.fulfill({ status: 429, json: problem }))
+it.each([
+  [429, 'rate_limited', 'There are too many messages.'],
+  [403, 'forbidden', 'You cannot chat in this match.'],
+])('[DOC-3332] a message that gets %i shows a sentence for players', async (status, code, sentence) => {
+  const [ann, bob] = await meet()
+  await bob.route('**/chat', (route) => route.fulfill({ status, json: { code, detail: 'for developers' } }))
   await say(bob, 'Hello')
-  await sees(bob, 'There are too many messages.')
+  await sees(bob, sentence)
+
+  await click(ann, 'Start')
+  await bob.getByText(sentence).waitFor({ state: 'hidden' })
 })
 
 it('[DOC-3332] a long name or message does not move the buttons', async () => {

@@ -281,7 +281,7 @@ describe('the count of dropped chat', () => {
     expect(await drops()).toEqual({ overloaded: 2 })
   })
 
-  it('[CHAT-3420] includes a recipient who has two sockets, of which one is slow', async () => {
+  it('[CHAT-3420] includes a recipient if one of their two sockets is slow', async () => {
     const { sockets, connect, recipients, drops } = await openLobby(THREE)
     sockets.get('bob')?.stall()
     connect('bob')
