@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CHAT_DROP_REASONS } from '../../src/backend/chat/ports.ts'
+import { CHAT_DROP_REASONS } from '../../src/backend/matchmaking/ports.ts'
 import type { GamemeshError } from '../../src/client/index.ts'
 import { measureStatements } from '../../test/support/load/deployment.ts'
 import { Pacer } from '../../test/support/load/pacer.ts'

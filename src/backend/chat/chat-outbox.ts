@@ -1,6 +1,6 @@
 import { runGuarded, type Runtime } from '../../base/runtime-port.ts'
+import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
 import type { ServerDiscovery } from '../regions/discovery/server-discovery.ts'
-import type { ChatMetrics } from './ports.ts'
 
 /** Just under the maximum size of a mesh message. */
 export const MAX_BATCH_BYTES = 32_000
@@ -8,7 +8,7 @@ export const MAX_WAITING_BATCHES = 8
 
 export interface ChatOutboxDeps {
   readonly discovery: Pick<ServerDiscovery, 'send'>
-  readonly metrics?: ChatMetrics | undefined
+  readonly metrics?: Pick<MatchmakingMetrics, 'chatDropped'> | undefined
   readonly runtime: Runtime
 }
 

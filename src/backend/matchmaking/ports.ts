@@ -1,5 +1,4 @@
 import type { ByteBudget } from '../../base/byte-budget.ts'
-import type { ChatMetrics } from '../chat/ports.ts'
 import type { EndReason } from '../matches/match.ts'
 import type { MatchFeed, MatchMetrics } from '../matches/ports.ts'
 import type { ClosedStatus, Ticket, TicketState } from './ticket.ts'
@@ -27,7 +26,17 @@ export interface QueueSize {
   readonly oldestWaitMs: number
 }
 
-export interface MatchmakingMetrics extends MatchMetrics, ChatMetrics {
+/** Why an accepted chat message can miss a recipient. docs/operate/troubleshooting.md explains each reason. */
+export const CHAT_DROP_REASONS = [
+  'outbox_full',
+  'unacknowledged',
+  'overloaded',
+  'match_chat',
+  'slow_socket',
+  'not_connected',
+] as const
+
+export interface MatchmakingMetrics extends MatchMetrics {
   ticketChanged(queue: string, outcome: 'created' | ClosedStatus): void
   ticketMatched(queue: string, waitSeconds: number): void
   matchChanged(queue: string, event: 'proposed' | 'started' | 'voided'): void
@@ -35,6 +44,8 @@ export interface MatchmakingMetrics extends MatchMetrics, ChatMetrics {
   failoverStarted(queue: string): void
   offersTransferred(queue: string, direction: 'sent' | 'received'): void
   roundCompleted(queue: string): void
+  /** A chat message has one copy for each recipient. */
+  chatDropped(reason: (typeof CHAT_DROP_REASONS)[number], copies: number): void
   /** Registers the queue names and the gauges. The gauges are read on each scrape. Call this method only once. */
   observe(queues: readonly string[], size: (queue: string) => QueueSize): void
 }

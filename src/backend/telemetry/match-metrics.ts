@@ -1,7 +1,6 @@
 import type { createRegistry } from '../../platform/metrics-registry.ts'
-import { CHAT_DROP_REASONS } from '../chat/ports.ts'
 import { TASK_OUTCOMES } from '../matches/ports.ts'
-import type { MatchmakingMetrics } from '../matchmaking/ports.ts'
+import { CHAT_DROP_REASONS, type MatchmakingMetrics } from '../matchmaking/ports.ts'
 
 const WAIT_BUCKETS_SECONDS = [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 900]
 
