@@ -13,10 +13,12 @@ import { startStudioServer, WEBHOOK_ENV } from './studio-server.ts'
 
 export const HOUR_MS = 3_600_000
 const PLAYER_KEY = 'the key with which the login service signs tokens'
-/** A move is the length of the next turn, and a timer ends the match. */
+/** A move is the length of the next turn, and a timer ends the match. Two events fill the tail of the log. */
 const RULES = `export const view = (state) => state
 export const reduce = (state, { type, move = 600_000 }, { nowMs }) =>
-  type === 'timer' ? { state, result: 'timeout' } : { state: {}, timerAtMs: nowMs + move }`
+  type === 'timer'
+    ? { state, result: 'timeout' }
+    : { state: {}, timerAtMs: nowMs + move, log: [{ data: type.padEnd(3_000) }] }`
 
 /** Sets up a game with the queues `live` and `daily`, for servers whose clocks a test shifts with `CLOCK_OFFSET_MS`. */
 export async function startTimedGame(stack: AsyncDisposableStack, store: Settings = {}) {
@@ -43,7 +45,7 @@ export async function startTimedGame(stack: AsyncDisposableStack, store: Setting
     const { token, userId } = await loginAsGuest(url)
     const game = await (await connect(url, { token })).start(userId)
     stack.defer(() => game.disconnect())
-    return { game, match: await game.play(queue) }
+    return { userId, token, game, match: await game.play(queue) }
   }
 
   return {
@@ -52,7 +54,7 @@ export async function startTimedGame(stack: AsyncDisposableStack, store: Setting
 
     startMatch: async (queue: string, server: ServerProcess, otherServer = server) => {
       const [first, second] = await Promise.all([play(server, queue), play(otherServer, queue)])
-      return { match: first.match, games: [first.game, second.game] }
+      return { match: first.match, games: [first.game, second.game], players: [first, second] as const }
     },
 
     waitForResult: ({ id }: { id: string }) =>

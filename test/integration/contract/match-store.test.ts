@@ -152,6 +152,42 @@ describe('expiry in the embedded match store', () => {
     expect(await client.read('matches', 'running')).toEqual(row(1))
   })
 
+  it('[MATCH-3440] keeps a row that was rewritten while the clock was behind, until its earlier expiry', async () => {
+    await using folder = await openFolder()
+    const { client, clock } = folder
+    const expiresAtMs = clock.nowMs + ROW_TTL_MS
+    await client.write('matches', 'running', undefined, row(1))
+    clock.nowMs -= 2 * ROW_TTL_MS
+    await client.write('matches', 'running', 1, row(2))
+
+    clock.nowMs = expiresAtMs - 1
+    await client.write('matches', 'other', undefined, row(1))
+    expect(await client.read('matches', 'running')).toEqual(row(2))
+    clock.nowMs = expiresAtMs
+    expect(await client.read('matches', 'running')).toBeUndefined()
+  })
+
+  it('[MATCH-3440] still lets a write shorten the TTL of a reminder', async () => {
+    await using folder = await openFolder()
+    const { client, clock } = folder
+    await client.put('shard', 'reminder')
+    await client.put('shard', 'reminder', '', 'match_reminders', 1_000)
+    clock.nowMs += 1_000
+    expect(await client.list('shard')).toEqual([])
+  })
+
+  it('replaces a damaged row with one that is readable and expires', async () => {
+    await using folder = await openFolder()
+    const { client, clock, dataDir } = folder
+    await withDataFolder(dataDir, silentLogger, (environment) =>
+      environment.transact(() => environment.tables.matchRows.putSync(['tickets', 'ann'], 'damaged')),
+    )
+    await client.write('tickets', 'ann', 0, row(1))
+    expect(await client.read('tickets', 'ann')).toEqual(row(1))
+    clock.nowMs += ROW_TTL_MS
+    expect(await client.read('tickets', 'ann')).toBeUndefined()
+  })
+
   it('[MATCH-8] deletes expired rows when an idle server renews its lease', async () => {
     await using folder = await openFolder()
     const { client, clock, store, dataDir } = folder

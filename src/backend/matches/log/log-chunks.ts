@@ -4,7 +4,7 @@
 import { recordName } from '../../../base/discards.ts'
 import { tryParseJson } from '../../../base/exact-json.ts'
 import type { Deadline } from '../../../base/runtime-port.ts'
-import type { LogEntry, Match, MatchLog } from '../match.ts'
+import { type LogEntry, type Match, type MatchLog, startTimeMs } from '../match.ts'
 import { policyOf } from '../policy.ts'
 import type { Entry, MatchStore } from '../ports.ts'
 import type { RowReader } from '../versioned-rows.ts'
@@ -23,10 +23,11 @@ export async function storeTail(
   store: MatchStore,
   { matchId, log: stored }: Match & { readonly log: MatchLog },
   next: Match,
+  nowMs: number,
   deadline: Deadline,
 ): Promise<Match> {
   const chunk = { key: chunkKey(stored.chunkEnds.length), value: JSON.stringify(stored.tail) }
-  await store.putEntry('match_log', matchId, { ...chunk, ttlMs: policyOf(next).ttlMs?.log }, deadline)
+  await store.putEntry('match_log', matchId, { ...chunk, ttlMs: chunkTtlMs(next, nowMs) }, deadline)
 
   const { log = stored } = next
   return {
@@ -38,6 +39,16 @@ export async function storeTail(
       tailBytes: log.tailBytes - stored.tailBytes,
     },
   }
+}
+
+/**
+ * If the clock is years behind, a TTL that counts from the present ends as soon as the clock is corrected, and the match
+ * continues with a gap in its log. The TTL therefore counts from the match's start if that is later.
+ */
+function chunkTtlMs(match: Match, nowMs: number): number | undefined {
+  const { ttlMs } = policyOf(match)
+  const untilStartMs = Math.max(0, (startTimeMs(match) ?? nowMs) - nowMs)
+  return ttlMs && untilStartMs + ttlMs.log
 }
 
 /** Returns the next page of the log above `after`, as of this row. */

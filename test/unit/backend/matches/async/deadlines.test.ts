@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals'
+import { describe, expect, it, jest } from '@jest/globals'
 import type { RulesMatch } from '#src/backend/matches/match.ts'
 import { OutcomeUnknownError } from '#src/backend/storage/errors.ts'
 import { directRules } from '#support/direct-rules.ts'
@@ -282,6 +282,18 @@ describe('the lifetime of an asynchronous match', () => {
 
     await play('ann', 'cid')
     expect([days['ann'], days['cid']]).toEqual([new Set([460]), new Set([undefined])])
+  })
+
+  it('[MATCH-3440] keeps a log chunk for 460 days after its start, although the clock is behind', async () => {
+    const { match, faults, setClock, advance } = await sleepingMatch()
+    const put = jest.spyOn(faults.store, 'putEntry')
+    setClock(-1_000 * DAY_MS)
+    await advance(MINUTE_MS)
+    for (let count = 0; count < 6; count++)
+      await match.move(count % 2 ? 'ann' : 'bob').then(() => advance(100))
+
+    const chunks = put.mock.calls.filter(([table]) => table === 'match_log')
+    expect(chunks.map(([, , { ttlMs = 0 }]) => Math.round(ttlMs / DAY_MS))).toEqual([1_460])
   })
 
   it('[MATCH-957] does not block a player whose ticket has outlived it', async () => {
