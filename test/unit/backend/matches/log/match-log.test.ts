@@ -160,6 +160,21 @@ describe('a player’s log', () => {
     expect(await readLabels(0, player('cat'))).toEqual(['leave', 'meanwhile', 'join', 'join'])
     expect(await readLabels(0, player('bob'))).toEqual(['hand', 'leave', 'meanwhile', 'join', 'join'])
   })
+
+  it('[TABLE-3] omits what was private while they were gone, if they return with the invite code', async () => {
+    const { match, move, readLabels, advance } = await startLoggedMatch()
+    const whisper = (data: string) => move('ann', { log: [{ data, to: ['ann', 'bob'] }], backfill: true })
+    await whisper('before')
+    // Leaving earlier would cause a cooldown.
+    await advance(30_000)
+    await match.leave('bob')
+    await whisper('meanwhile')
+    await match.join('bob')
+    await whisper('after')
+
+    expect(await readLabels(0, player('bob'))).toEqual(['before', 'leave', 'join', 'after'])
+    expect(await readLabels(0, player('ann'))).toContain('meanwhile')
+  })
 })
 
 describe('the end of a match', () => {
