@@ -6,8 +6,8 @@ export interface CassandraCluster {
   readonly hosts: readonly string[]
   /** The nodes that tests can kill and restart. Empty for an external cluster. */
   readonly nodes: readonly ClusterNode[]
-  /** Runs a shell script on the first node, as its administrator would. Only if `nodetool` was requested. */
-  readonly shell?: (script: string) => Promise<string>
+  /** Runs a shell script on a node, by default the first, as its administrator would. Only if `nodetool` was requested. */
+  readonly shell?: (script: string, node?: number) => Promise<string>
   /** Describes how the cluster was provided, for the log. */
   readonly description: string
   /** Stops the cluster and deletes its data if this run started it. Does nothing to an external cluster. */
@@ -31,6 +31,8 @@ export interface ClusterNode {
 export interface ClusterRequest {
   /** The number of nodes (default 1). Multiple nodes use consecutive loopback addresses. */
   readonly nodes?: number
+  /** How many of the last nodes stay down until the test starts them. `hosts` omits them. */
+  readonly spareNodes?: number
   /** Where the nodes listen. By default, they use free ports. */
   readonly addresses?: ClusterAddresses
   /** The data center and rack of each node. By default, each node has a separate rack in the data center `main`. */
@@ -50,7 +52,7 @@ export interface ClusterRequest {
    * Makes schema changes three times cheaper, but unsafe if a node is killed. Defaults to true for a shared cluster.
    */
   readonly neverKilled?: boolean
-  /** Makes `nodetool` available in `shell`. */
+  /** Makes `nodetool` and `sstableloader` available in `shell`. */
   readonly nodetool?: boolean
   /** Additional environment variables for the nodes. Not supported in Docker. */
   readonly env?: Readonly<Record<string, string>>

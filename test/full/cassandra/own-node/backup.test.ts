@@ -109,6 +109,7 @@ async function restore(servers: InProcessCluster) {
 
   await runCommand('settings', '--apply')
   await importArchive('game_restored')
+  expect(await runDocumented('nodetool repair')).toContain('No repair is needed')
   await runCommand('finish-restore')
   return restored
 }

@@ -6,7 +6,7 @@ import { CASSANDRA_VERSION } from '../settings.ts'
 import { findJava17 } from './find.ts'
 import { cassandraJars } from './jars.ts'
 import { cassandraArguments } from './jvm-flags.ts'
-import { nodeFiles, writeNodeConfig } from './node-config.ts'
+import { type NodeFiles, nodeFiles, writeNodeConfig } from './node-config.ts'
 import { NodeProcess } from './node-process.ts'
 import { createAdminShell } from './nodetool.ts'
 import { type ClusterAddresses, freeAddresses } from './ports.ts'
@@ -34,23 +34,22 @@ export async function startWithJava(request: ClusterRequest): Promise<CassandraC
     await Promise.all(nodes.map((node) => node.kill()))
     await rm(folder, { recursive: true, force: true })
   }
+  const { java, jars, addresses } = runtime
+  const files = addresses.hosts.map((_, index) => nodeFiles(join(folder, `node${index + 1}`)))
+  const startedNodes = () => nodes.slice(0, nodes.length - (request.spareNodes ?? 0))
   try {
-    for (const index of runtime.addresses.hosts.keys()) {
-      const node = await configureNode(runtime, folder, index, request)
-      nodes.push(node)
-      await node.spawn()
-    }
-    await Promise.all(nodes.map((node) => node.ready(request.signal)))
+    for (const [index, ownFiles] of files.entries())
+      nodes.push(await configureNode(runtime, ownFiles, index, request))
+    for (const node of startedNodes()) await node.spawn()
+    await Promise.all(startedNodes().map((node) => node.ready(request.signal)))
   } catch (error) {
     await stop()
     throw error
   }
-  const { java, jars, addresses } = runtime
-  const data = nodeFiles(join(folder, 'node1')).data
   return {
-    hosts: nodes.map((node) => node.host),
+    hosts: startedNodes().map((node) => node.host),
     nodes,
-    ...(request.nodetool && { shell: await createAdminShell(java, jars, addresses.jmxPort, data) }),
+    ...(request.nodetool && { shell: await createAdminShell(java, jars, addresses, files) }),
     description: `Java 17, Cassandra ${CASSANDRA_VERSION}`,
     stop,
   }
@@ -58,17 +57,14 @@ export async function startWithJava(request: ClusterRequest): Promise<CassandraC
 
 async function configureNode(
   { java, jars, addresses }: JavaRuntime,
-  folder: string,
+  files: NodeFiles,
   index: number,
   request: ClusterRequest,
 ): Promise<NodeProcess> {
-  const files = nodeFiles(join(folder, `node${index + 1}`))
   const { dedicated = false } = request
   await writeNodeConfig(files, index, addresses, request)
-  // The nodes share one JMX port, so only the first one opens it.
-  const flags = index === 0 ? request : { ...request, nodetool: false }
   return new NodeProcess({
-    command: [java, ...cassandraArguments(jars, files, addresses.jmxPort, flags)],
+    command: [java, ...cassandraArguments(jars, files, addresses.jmxPort + index, request)],
     output: files.output,
     native: { host: addresses.hosts[index] ?? '', port: addresses.nativePort },
     detached: !dedicated,

@@ -6,7 +6,7 @@ export interface ClusterAddresses {
   readonly broadcastHosts?: readonly string[]
   readonly nativePort: number
   readonly storagePort: number
-  /** The port that `nodetool` connects to. */
+  /** The port at which `nodetool` reaches the first node. The other nodes use the ports after it. */
   readonly jmxPort: number
 }
 
@@ -16,6 +16,6 @@ export interface ClusterAddresses {
  */
 export async function freeAddresses(nodes: number): Promise<ClusterAddresses> {
   const hosts = Array.from({ length: nodes }, (_, index) => `127.0.0.${index + 1}`)
-  const nativePort = await freePorts(3, hosts)
+  const nativePort = await freePorts(2 + nodes, hosts)
   return { hosts, nativePort, storagePort: nativePort + 1, jmxPort: nativePort + 2 }
 }
