@@ -23,7 +23,12 @@ process.env.NODE_ENV = 'production'
 await bundleLocalPlay()
 
 for (const mode of ['replay', 'render', 'pages', 'cards'])
-  await build({ configFile: join(root, 'web', 'vite.config.ts'), mode, logLevel: 'warn' })
+  await build({
+    configFile: join(root, 'web', 'vite.config.ts'),
+    mode,
+    logLevel: 'warn',
+    build: { rolldownOptions: { output: { postFooter: ({ moduleIds }) => licenseComment(moduleIds) } } },
+  })
 const folder = join(root, 'dist', 'web')
 for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
   const path = join(entry.parentPath, entry.name)
@@ -79,9 +84,11 @@ async function bundleLocalPlay() {
   await bundle.close()
 }
 
-/** Returns a comment with the license files of the packages that these modules belong to. */
+/** Returns a comment with the license files of the packages that these modules belong to, if there are any. */
 function licenseComment(modules) {
   const packages = new Set(modules.flatMap((path) => /^.*node_modules.(?:@[\w-]+.)?[\w.-]+/.exec(path) ?? []))
+  if (packages.size === 0) return ''
+
   const notices = [...packages].flatMap((path) => {
     const { name, version } = JSON.parse(readFileSync(join(path, 'package.json'), 'utf8'))
     const files = readdirSync(path).filter((file) => /^(licen[cs]e|notice)/i.test(file))
