@@ -316,6 +316,27 @@ it('[DOC-3332] a long name or message does not move the buttons', async () => {
   expect(await bob.getByRole('log').evaluate((log) => log.scrollWidth - log.clientWidth)).toBe(0)
 })
 
+it('[DOC-3332] the error about too few players disappears when a friend joins', async () => {
+  const bob = await openEmptyList('Bob')
+  const ann = await host('Ann')
+  await click(ann, 'Start')
+  await sees(ann, 'the lobby has 1')
+
+  await click(bob, 'Join')
+  await waitForPlayers(ann, 2)
+  await ann.getByText('the lobby has 1').waitFor({ state: 'hidden' })
+})
+
+it('[DOC-3332] the board fits on a screen that is 320 pixels wide', async () => {
+  const [ann] = await meet()
+  await ann.setViewportSize({ width: 320, height: 640 })
+  await click(ann, 'Start')
+  const top = async (column: number) => (await ann.getByLabel(`Column ${column}`).boundingBox())?.y
+
+  expect(await top(7)).toBe(await top(1))
+  await takeScreenshots([ann], 'room-narrow')
+})
+
 it('[DOC-3422] a player who leaves a duel returns to the menu, and the opponent wins', async () => {
   const [ann, bob] = await meet()
   await click(ann, 'Start')
