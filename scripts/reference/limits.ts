@@ -379,6 +379,11 @@ const SUBJECTS: readonly Subject[] = [
         time(asyncMatch.MAX_DURATION_MS),
         'The match ends as `expired`, without a result.',
       ],
+      [
+        'Storage of a running match while every server is off',
+        `${time(asyncMatch.ASYNC_MATCH_TTL_MS)} from its last change`,
+        'It is deleted, without a result.',
+      ],
       ['Storage of an ended match', time(asyncMatch.ASYNC_MATCH_TTL_MS), 'It is deleted.'],
       ["Ended matches in a player's list", count(MAX_ENDED_MATCHES), 'The oldest are omitted.'],
     ],
