@@ -11,6 +11,8 @@ const NEW_GAME: Edit = [
 /** The README's reader is in the clone by then, so the game still belongs beside it. */
 const NEW_GAME_BESIDE_CLONE: Edit = ['./bin/gamemesh.js new ../my-game', 'npx gamemesh new ../my-game']
 const NPX_COMMANDS: Edit = [/\.\/bin\/gamemesh\.js/g, 'npx gamemesh']
+/** Only for pages that start the local cluster. In a game's project, `npm start` runs that game's server. */
+const NPX_START: Edit = [/npm start(?: --(?= ))?/g, 'npx gamemesh start']
 const ROADMAP: Edit = [/^- \[ \](?=.* npm$)/m, '- [x]']
 const installPackage = (name: string): Edit => [
   /^The package is not on npm\..*?\.tgz$/ms,
@@ -32,14 +34,19 @@ export const EDITS: Readonly<Record<string, readonly Edit[]>> = {
     [/^Copy the repository's URL.*/m, 'In an empty folder, run:'],
     [/^git clone .*\ncd gamemesh\nnpm start$/m, 'npx gamemesh start'],
     ['The first run installs the dependencies. The command then starts', 'It starts'],
-    ['`npm start -- --port', '`npx gamemesh start --port'],
+    NPX_START,
     NPX_COMMANDS,
   ],
-  'docs/build/sessions.md': [NPX_COMMANDS],
+  'docs/build/sessions.md': [NPX_START, NPX_COMMANDS],
   'docs/operate/backups.md': [NPX_COMMANDS],
-  'docs/operate/console.md': [NPX_COMMANDS],
+  'docs/operate/console.md': [NPX_START, NPX_COMMANDS],
   'docs/operate/placement.md': [NPX_COMMANDS],
+  'docs/operate/troubleshooting.md': [NPX_START],
   'docs/reference/cassandra-backups.md': [NPX_COMMANDS],
+  'docs/reference/cli.md': [NPX_START, NPX_COMMANDS],
+  'docs/reference/http.md': [NPX_START],
+  'docs/reference/settings.md': [NPX_START],
+  'docs/reference/settings.ru.md': [NPX_START],
   'docs/build/hooks.md': [
     [/The package is not on npm, .*?\.tgz`/, 'In another project, run `npm install gamemesh`'],
   ],

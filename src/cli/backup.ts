@@ -12,7 +12,7 @@ const BACKUP = {
     dataDir: {
       placeholder: 'DIR',
       parse: text,
-      defaultDescription: 'DATA_DIR, the folder that "npm start" is using, or ./data',
+      defaultDescription: 'DATA_DIR, the folder that the local cluster is using, or ./data',
       description: 'folder of the store to copy',
     },
   },

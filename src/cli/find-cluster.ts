@@ -9,7 +9,14 @@ import { rejectUnfinishedImport } from '../backend/storage/transfer.ts'
 import { type Environment, getOrDefault, isSet, readEnvironment } from '../platform/config/env.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { closestMatch } from './flags.ts'
-import { CommandError, describeProblems, EXIT_OK, EXIT_USAGE, printNotice } from './terminal.ts'
+import {
+  CommandError,
+  describeProblems,
+  EXIT_OK,
+  EXIT_USAGE,
+  printNotice,
+  SHELL_COMMAND,
+} from './terminal.ts'
 import { cassandraVariables } from './up/checks.ts'
 import { oneServerVariables } from './up/local-servers.ts'
 import { readRunningCluster } from './up/running-cluster.ts'
@@ -36,7 +43,7 @@ export function findCluster(alternative?: string): ServerConfig {
   if (source === 'DATA_DIR' && !hasStore(storage.dataDir))
     throw new CommandError(`no cluster found: DATA_DIR is ${storage.dataDir}, but that folder has no store`)
   if (source === 'npm start' && process.stderr.isTTY)
-    printNotice(`using the cluster of "npm start" (${storage.dataDir})`)
+    printNotice(`using the local cluster (${storage.dataDir})`)
   return config
 }
 
@@ -105,7 +112,7 @@ function resolveDataDir(environment: Environment): string {
 
 function notFoundMessage(alternative: string | undefined): string {
   const options = [
-    'run "npm start" in this directory, without variables',
+    `run "${SHELL_COMMAND} start" in this directory, without variables`,
     'if you started a single server, give this command the same variables, such as IS_MAIN=true',
     ...(alternative === undefined ? [] : [alternative]),
     hasStore(DEFAULT_DATA_DIR)

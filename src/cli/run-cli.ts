@@ -76,7 +76,7 @@ Manage a cluster:
   import     load that file into a new store, either embedded or Cassandra
 
   These commands use the store that the environment or .env specifies. If there is none, they use the cluster
-  that "npm start" is running in this directory.
+  that "gamemesh start" is running in this directory.
 
 Gossip:
   gossiper   share player scores between nodes over HTTP

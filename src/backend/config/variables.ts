@@ -130,7 +130,7 @@ const common = {
   }),
   MATCH_QUEUES: str({
     default: undefined,
-    desc: 'Path to the JSON file that defines the matchmaking queues, or to a folder that contains `queues.json` and its rules modules; see docs/build/matchmaking.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose without its public file provide the queues `duel` and `cards`',
+    desc: 'Path to the JSON file that defines the matchmaking queues, or to a folder that contains `queues.json` and its rules modules; see docs/build/matchmaking.md. Use the same file on every server. Default: matchmaking is off, except that the local cluster and Compose without its public file provide the queues `duel` and `cards`',
   }),
   MATCH_WEBHOOK_SECRET: validator(webhookSecrets)({
     default: undefined,
@@ -149,7 +149,7 @@ const common = {
 const main = {
   PLACEMENT_POLICY: oneOf(PLACEMENT_POLICY_NAMES)({
     default: 'first',
-    desc: "How to choose a region when the player has no preferred region or it is unavailable: `first` (by name), `round-robin`, `latency` or `geo` (nearest), `load` (least loaded), `history` (region of the player's last session), or `balanced` (weighs latency, load and history). The local cluster of `npm start` defaults to `balanced`, and Compose defaults to `latency`.",
+    desc: "How to choose a region when the player has no preferred region or it is unavailable: `first` (by name), `round-robin`, `latency` or `geo` (nearest), `load` (least loaded), `history` (region of the player's last session), or `balanced` (weighs latency, load and history). The local cluster defaults to `balanced`, and Compose defaults to `latency`.",
   }),
   MAIN_ACCEPTS_SESSIONS: bool({
     default: true,

@@ -22,7 +22,7 @@ export const TARGET_FLAGS = {
   url: {
     placeholder: 'URL',
     parse: serverUrl,
-    defaultDescription: 'GAMEMESH_URL, or a server from the configured store or from "npm start"',
+    defaultDescription: 'GAMEMESH_URL, or a server from the configured store or the local cluster',
     description: 'server to connect to',
   },
   token: {

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
@@ -82,6 +82,33 @@ it('[PACK-842] a release requires instructions that install from npm, and one co
   expect(readFileSync(tutorial, 'utf8')).toContain('\nnpx gamemesh new my-game\n')
   writeFileSync(tutorial, 'You need a clone.')
   expect(() => checkInstructions(root)).toThrow('tutorial.md still says "clone"')
+})
+
+it("[PACK-3441] a release's pages name `npm start` only for a clone or a game's project", () => {
+  const pagesAboutProjects = [
+    'build/debugging',
+    'build/offline',
+    'clients/react',
+    'operate/maintenance',
+    'operate/one-server',
+    'operate/three-regions',
+    'start/tutorial',
+  ]
+  const pagesThatNeedClone = ['clients/unity', 'operate/compose']
+  const pagesAboutRepository = ['decisions/0001-dependencies', 'understand/status']
+  for (const path of ['docs', ...Object.keys(EDITS)])
+    cpSync(join(ROOT, path), join(root, path), { recursive: true })
+  syncInstructions(root)
+
+  const read = (page: string) => readFileSync(join(root, `docs/${page}.md`), 'utf8')
+  const pages = globSync('**/*.md', { cwd: join(root, 'docs') }).map((path) =>
+    path.replaceAll('\\', '/').replace(/\.md$/, ''),
+  )
+  expect(pages.filter((page) => read(page).includes('npm start')).toSorted()).toEqual(
+    [...pagesAboutProjects, ...pagesThatNeedClone, ...pagesAboutRepository].toSorted(),
+  )
+  for (const page of pagesThatNeedClone) expect(read(page)).toMatch(/in a clone of Gamemesh/i)
+  expect(read('operate/troubleshooting')).toContain('`npx gamemesh start --port 9080`')
 })
 
 it('[PACK-840] a prerelease does not become latest', () => {

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, type Server, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { SHELL_COMMAND } from '#src/cli/terminal.ts'
 import { findForeignFiles, findPortProblem, unusedVariables } from '#src/cli/up/checks.ts'
 import { DATA_FILE, LOCK_FILE } from '#src/backend/storage/embedded/data-file.ts'
 
@@ -103,7 +104,7 @@ describe('the warning about unused variables', () => {
   it('lists STORAGE and the Cassandra variables, and explains how to use them', () => {
     expect(unusedVariables({ STORAGE: 'cassandra', CASSANDRA_KEYSPACE: 'games', CASSANDRA_HOST: 'db' })).toBe(
       'STORAGE, CASSANDRA_HOST, CASSANDRA_KEYSPACE are set, but the three local servers do not use them: they keep ' +
-        'sessions in an embedded store; "npm start" with CASSANDRA_HOSTS set starts one server on Cassandra',
+        `sessions in an embedded store; "${SHELL_COMMAND} start" with CASSANDRA_HOSTS set starts one server on Cassandra`,
     )
     expect(unusedVariables({ CASSANDRA_KEYSPACE: 'games' })).toMatch(
       /^CASSANDRA_KEYSPACE is set, but the three local servers do not use it: /,
