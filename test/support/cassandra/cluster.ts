@@ -6,7 +6,7 @@ export interface CassandraCluster {
   readonly hosts: readonly string[]
   /** The nodes that tests can kill and restart. Empty for an external cluster. */
   readonly nodes: readonly ClusterNode[]
-  /** Runs a shell script on a node, by default the first, as its administrator would. Only if `nodetool` was requested. */
+  /** Runs a shell script as the administrator of a node, by default the first. Only if `nodetool` was requested. */
   readonly shell?: (script: string, node?: number) => Promise<string>
   /** Describes how the cluster was provided, for the log. */
   readonly description: string

@@ -42,8 +42,8 @@ export async function storeTail(
 }
 
 /**
- * If the clock is years behind, a TTL that counts from the present ends as soon as the clock is corrected, and the match
- * continues with a gap in its log. The TTL therefore counts from the match's start if that is later.
+ * A chunk that is stored while the clock is years behind would expire once the clock is corrected, and leave a gap in
+ * the log. In an asynchronous match, its TTL therefore counts from the match's start, if that is later.
  */
 function chunkTtlMs(match: Match, nowMs: number): number | undefined {
   const { ttlMs } = policyOf(match)

@@ -94,7 +94,7 @@ async function startStudio(stack: AsyncDisposableStack, spareNodes = 0) {
     }
   }
 
-  /** Every match gets a move between two snapshots. The last snapshot has three moves. Returns the IDs of the matches. */
+  /** Every match gets a move before each snapshot, so the last one has three. Returns the IDs of the matches. */
   async function backUpDuringPlay() {
     const game = await openGame('game_backend')
     for (const node of FIRST_NODES) {
@@ -181,13 +181,13 @@ it(
       'the new node has joined',
       async () => (await runOnNode(0, 'nodetool status')).match(/^UN/gm)?.length === allNodes.length,
     )
-    for (const node of FIRST_NODES)
+    for (const node of allNodes)
       await runOnNode(node, documentedCommands('docs/operate/cassandra.md', 'nodetool cleanup'))
 
     const archives = (await runOnNode(0, 'cd /var/lib/cassandra; mkdir archives; realpath archives')).trim()
     for (const node of FIRST_NODES)
       await runOnNode(node, `mv /var/lib/cassandra/*.tar.gz '${archives}/node${node}.tar.gz'`)
-    // Each archive has every row, and takes two minutes to stream, so the oldest and the newest are enough.
+    // Streaming an archive takes two minutes. Three nodes with three replicas each have every row, so skip one archive.
     rmSync(join(archives, 'node1.tar.gz'))
     const stream = documentedCommands(GUIDE, 'sstableloader').replace('ADDRESS', '127.0.0.1')
     await restore('game_restored', allNodes, () => runOnNode(0, stream))

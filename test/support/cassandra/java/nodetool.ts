@@ -22,7 +22,7 @@ export async function createAdminShell(
   { jmxPort, nativePort, storagePort }: ClusterAddresses,
   nodes: readonly NodeFiles[],
 ): Promise<(script: string, node?: number) => Promise<string>> {
-  for (const [index, { data, yaml }] of nodes.entries()) {
+  for (const [index, { data, yaml, logback }] of nodes.entries()) {
     const options = [
       '-Xmx256m',
       '-XX:TieredStopAtLevel=1',
@@ -31,6 +31,8 @@ export async function createAdminShell(
       `-Duser.home='${data}'`,
       `-Dcassandra.config='${pathToFileURL(yaml).href}'`,
       `-Dcassandra.storagedir='${data}'`,
+      // By default, the tools print debug logs.
+      `-Dlogback.configurationFile='${logback}'`,
       ...MODULE_ACCESS,
       `-cp '${jars}/*'`,
     ]

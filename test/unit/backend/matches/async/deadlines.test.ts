@@ -284,17 +284,23 @@ describe('the lifetime of an asynchronous match', () => {
     expect([days['ann'], days['cid']]).toEqual([new Set([460]), new Set([undefined])])
   })
 
-  it('[MATCH-3440] keeps a log chunk for 460 days after its start, although the clock is behind', async () => {
-    const { match, faults, setClock, advance } = await sleepingMatch()
-    const put = jest.spyOn(faults.store, 'putEntry')
-    setClock(-1_000 * DAY_MS)
-    await advance(MINUTE_MS)
-    for (let count = 0; count < 6; count++)
-      await match.move(count % 2 ? 'ann' : 'bob').then(() => advance(100))
+  it.each([
+    [-1_000, 1_460],
+    [20, 460],
+  ])(
+    '[MATCH-3440] after the clock jumps by %i days, keeps a new log chunk for %i days',
+    async (jumpDays, keptDays) => {
+      const { match, faults, setClock, advance } = await sleepingMatch()
+      const put = jest.spyOn(faults.store, 'putEntry')
+      setClock(jumpDays * DAY_MS)
+      await advance(MINUTE_MS)
+      for (let count = 0; count < 6; count++)
+        await match.move(count % 2 ? 'ann' : 'bob').then(() => advance(100))
 
-    const chunks = put.mock.calls.filter(([table]) => table === 'match_log')
-    expect(chunks.map(([, , { ttlMs = 0 }]) => Math.round(ttlMs / DAY_MS))).toEqual([1_460])
-  })
+      const chunks = put.mock.calls.filter(([table]) => table === 'match_log')
+      expect(chunks.map(([, , { ttlMs = 0 }]) => Math.round(ttlMs / DAY_MS))).toEqual([keptDays])
+    },
+  )
 
   it('[MATCH-957] does not block a player whose ticket has outlived it', async () => {
     const { match, put, get, faults, memory, skip, listIds } = await sleepingMatch()
