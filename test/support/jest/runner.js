@@ -27,13 +27,21 @@ export default class Runner {
     // The unit tests use the CPU while the others wait for servers. They get fewer workers, because each worker
     // compiles the same code again.
     const unitTests = tests.filter(isUnitTest)
-    const otherTests = tests.filter((test) => !isUnitTest(test))
+    const otherTests = tests.filter((test) => !isUnitTest(test) && !isRestoreTest(test))
     await Promise.all([run(unitTests, Math.max(2, workers - 1)), run(otherTests, workers)])
+
+    // Only one Cassandra cluster of several nodes runs at a time. A restore keeps its cluster for so long that the
+    // tests that wait for their own would time out, so each restore runs alone.
+    for (const test of tests.filter(isRestoreTest)) await run([test], workers)
   }
 }
 
 function isUnitTest(test) {
   return test.context.config.displayName.name === 'unit'
+}
+
+function isRestoreTest(test) {
+  return /own-cluster[\\/]restore[\\/]/.test(test.path)
 }
 
 /** Without this mark, Jest prints PASS for a file in which no test ran. */

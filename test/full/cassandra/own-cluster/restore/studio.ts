@@ -1,9 +1,8 @@
-// Follows the guide to Cassandra's backups on three nodes, and then on four.
+// A studio that runs a game on three Cassandra nodes, and follows the guide to their backups.
 import { randomUUID } from 'node:crypto'
-import { rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it } from '@jest/globals'
-import cassandra from 'cassandra-driver'
+import { expect } from '@jest/globals'
 import { connect, type Match } from '#src/client/index.ts'
 import { operator } from '#support/cassandra/operator.ts'
 import { ownCassandra } from '#support/cassandra/own.ts'
@@ -12,11 +11,9 @@ import { eventually } from '#support/eventually.ts'
 import { documentedCommands, pasteCommands } from '#support/guide-commands.ts'
 import { readProjectFile } from '#support/project-files.ts'
 
-const GUIDE = 'docs/reference/cassandra-backups.md'
-const FIRST_NODES = [0, 1, 2]
+export const GUIDE = 'docs/reference/cassandra-backups.md'
+export const FIRST_NODES = [0, 1, 2]
 const MATCH_QUEUES = ['live', 'live', 'daily', 'daily']
-/** Each command for each table starts a JVM. */
-const TIMEOUT_MS = 30 * 60_000
 
 /** The players take turns, and their view is the number of moves. */
 const RULES = `
@@ -34,12 +31,12 @@ interface Seat {
 }
 
 /** Returns the code blocks of the guide's restore steps, in order. */
-function restoreSteps(): string[] {
+export function restoreSteps(): string[] {
   const [, section = ''] = /^## Restore\n(.*?)^## /ms.exec(readProjectFile(GUIDE)) ?? []
   return [...section.matchAll(/^```\n(.*?)^```/gms)].map(([, block = '']) => block)
 }
 
-async function startStudio(stack: AsyncDisposableStack, spareNodes = 0) {
+export async function startStudio(stack: AsyncDisposableStack, spareNodes = 0) {
   const request = { nodes: FIRST_NODES.length + spareNodes, spareNodes, nodetool: true, neverKilled: true }
   const { hosts, nodes, shell } = stack.adopt(await ownCassandra(request), (cluster) => cluster.stop())
   if (!shell) throw new Error('this Cassandra has no shell')
@@ -94,7 +91,7 @@ async function startStudio(stack: AsyncDisposableStack, spareNodes = 0) {
     }
   }
 
-  /** Every match gets a move before each snapshot, so the last one has three. Returns the IDs of the matches. */
+  /** Every match gets a move before each snapshot, so the last snapshot has three moves. Returns the matches' IDs. */
   async function backUpDuringPlay() {
     const game = await openGame('game_backend')
     for (const node of FIRST_NODES) {
@@ -136,75 +133,3 @@ async function playTurn(seats: readonly Seat[]): Promise<unknown> {
   await eventually('both players see the move', () => seats.every(({ match }) => match.state === moves))
   return moves
 }
-
-/** Returns how many different copies of the matches the nodes have. A read at `ONE` repairs nothing. */
-async function countCopies(admin: cassandra.Client, keyspace: string): Promise<number> {
-  const copies = admin.hosts.values().map(async (host) => {
-    const options = { host, consistency: cassandra.types.consistencies.one }
-    const { rows } = await admin.execute(`SELECT match_id, version FROM ${keyspace}.matches`, [], options)
-    return JSON.stringify(rows)
-  })
-  return new Set(await Promise.all(copies)).size
-}
-
-it(
-  '[CAS-3443] every match continues after a restore, although the nodes took their snapshots at different moves',
-  async () => {
-    await using stack = new AsyncDisposableStack()
-    const { admin, openGame, backUpDuringPlay, restore, importOn } = await startStudio(stack)
-    const matchIds = await backUpDuringPlay()
-
-    await restore('game_restored', FIRST_NODES, async (step) => {
-      await importOn(FIRST_NODES, step)
-      expect(await countCopies(admin, 'game_restored')).toBeGreaterThan(1)
-    })
-    // Whether different copies break a match depends on timing, so the players alone would not always notice them.
-    expect(await countCopies(admin, 'game_restored')).toBe(1)
-
-    const game = await openGame('game_restored', matchIds)
-    for (const moves of [4, 5, 6]) expect(await game.playTurn()).toEqual(matchIds.map(() => moves))
-  },
-  TIMEOUT_MS,
-)
-
-it(
-  '[CAS-3444] after a fourth node has joined, an earlier backup can be streamed, and a new one imported',
-  async () => {
-    await using stack = new AsyncDisposableStack()
-    const { nodes, admin, runOnNode, runOnServer, openGame, backUpDuringPlay, restore, importOn } =
-      await startStudio(stack, 1)
-    const allNodes = [...nodes.keys()]
-    const matchIds = await backUpDuringPlay()
-
-    await nodes.at(-1)?.start({ auto_bootstrap: 'true' })
-    await eventually(
-      'the new node has joined',
-      async () => (await runOnNode(0, 'nodetool status')).match(/^UN/gm)?.length === allNodes.length,
-    )
-    for (const node of allNodes)
-      await runOnNode(node, documentedCommands('docs/operate/cassandra.md', 'nodetool cleanup'))
-
-    const archives = (await runOnNode(0, 'cd /var/lib/cassandra; mkdir archives; realpath archives')).trim()
-    for (const node of FIRST_NODES)
-      await runOnNode(node, `mv /var/lib/cassandra/*.tar.gz '${archives}/node${node}.tar.gz'`)
-    // Streaming an archive takes two minutes. Three nodes with three replicas each have every row, so skip one archive.
-    rmSync(join(archives, 'node1.tar.gz'))
-    const stream = documentedCommands(GUIDE, 'sstableloader').replace('ADDRESS', '127.0.0.1')
-    await restore('game_restored', allNodes, () => runOnNode(0, stream))
-
-    const game = await openGame('game_restored', matchIds)
-    for (const moves of [4, 5, 6]) expect(await game.playTurn()).toEqual(matchIds.map(() => moves))
-    // This query works only if the nodes have indexed the streamed rows.
-    const { rows } = await admin.execute("SELECT * FROM game_restored.sessions WHERE user_id = 'ann-0'")
-    expect(rows).toHaveLength(1)
-    await game.close()
-
-    const [createKeyspace = '', importArchive = ''] = restoreSteps().map((step) =>
-      step.replaceAll('game_restored', 'game_again'),
-    )
-    await runOnServer(createKeyspace)
-    for (const node of FIRST_NODES) await runOnNode(node, documentedCommands(GUIDE, 'nodetool snapshot'))
-    await importOn(FIRST_NODES, importArchive)
-  },
-  TIMEOUT_MS,
-)
