@@ -43,7 +43,7 @@ export async function storeTail(
 
 /**
  * A chunk that is stored while the clock is years behind would expire once the clock is corrected, and leave a gap in
- * the log. In an asynchronous match, its TTL therefore counts from the match's start, if that is later.
+ * the log. In an asynchronous match, its TTL therefore counts from the start if the clock shows an earlier time.
  */
 function chunkTtlMs(match: Match, nowMs: number): number | undefined {
   const { ttlMs } = policyOf(match)
